@@ -255,11 +255,23 @@ def freeze(root: Path) -> None:
     release = current(root)
     if not list((root / "migrations/versions").glob(f"{release}_*.py")):
         raise Mistake(f"migrations/versions/{release}_<name>.py is missing: write it")
+    if (stated := _schema_version(root)) != release:
+        raise Mistake(f"schema_version() returns {stated}, but the release is {release}")
     folder = root / RELEASES
     files = sorted(folder.glob("[0-9]" * 4 + "/*.sql"))
     lines = [f"{_digest(path.read_bytes())}  {path.relative_to(folder)}\n" for path in files]
     (root / SUMS).write_text("".join(lines), "utf-8")
     print(f"release {release} is frozen")
+
+
+def _schema_version(root: Path) -> str:
+    """Return the literal that the source of schema_version() returns."""
+    for source in sources(root):
+        if Path(source.path).stem == "schema_version":
+            literals: list[str] = re.findall(r"^\s*return '([^']*)';", source.text, re.MULTILINE)
+            if len(literals) == 1:
+                return literals[0]
+    raise Mistake("schema_version() must exist and return one string literal")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

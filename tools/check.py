@@ -38,7 +38,8 @@ def tool(name: str, *arguments: str) -> tuple[str, ...]:
     return (str(BIN / name), *arguments)
 
 
-TYPED = ("python", "tests/lab", "tests/python", "tests/typing", "tools", "migrations", "bench")
+# Source code only. tests/typing is included because the type checker is what runs those tests.
+TYPED = ("python", "tests/typing", "tools", "migrations", "bench")
 
 CHECKS = (
     Check("ruff check", tool("ruff", "check", "."), "make format, then by hand what is left"),

@@ -21,15 +21,15 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-RELEASES = ROOT / "migrations" / "releases"
+from build_sql import ROOT, sources
+
 SCHEMA = "pgq_sql"
 PATH = f"{SCHEMA}, pg_temp"
 
 
-def rendered(release: str) -> str:
-    """Write out a release's SQL as it runs in the default schema."""
-    sql = "\n".join((RELEASES / release / f"{part}.sql").read_text() for part in ("up", "routines"))
+def rendered() -> str:
+    """Return the sources as they run in the default schema."""
+    sql = "\n".join(source.text for source in sources(ROOT))
     sql = sql.replace("set search_path from current", f"set search_path = {PATH}")
     sql = re.sub(
         r"^return (.*?);$",
@@ -66,8 +66,7 @@ def spot(sql: str) -> subprocess.CompletedProcess[str]:
 
 def main() -> int:
     """Run pgspot on the newest release, and on it with a planted fault."""
-    newest = max(path.name for path in RELEASES.iterdir() if path.is_dir() and path.name.isdigit())
-    sql = rendered(newest)
+    sql = rendered()
     # The check of the check: the same text with one path taken away must not pass.
     planted = spot(sql.replace(f"set search_path = {PATH}\n", "", 1))
     if planted.returncode == 0:

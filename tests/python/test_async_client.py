@@ -52,7 +52,7 @@ def test_both_clients_have_the_same_methods() -> None:
 
 def test_a_job_s_life(database: str, conn: Connection) -> None:
     async def act(client: AsyncClient) -> None:
-        assert await client.check() == "0001"
+        assert await client.check() == "0002"
         made = await client.enqueue("q", {"a": None}, delay=timedelta(0), headers={"h": 1})
         assert made == Enqueued(1, "inserted")
         assert len(await client.enqueue_many("q", [1, None, "x"])) == 3

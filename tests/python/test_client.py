@@ -340,4 +340,4 @@ class TestAdminister:
                 stranger.enqueue("q")
 
     def test_schema_version(self, client: Client) -> None:
-        assert client.schema_version() == client.check() == "0001"
+        assert client.schema_version() == client.check() == "0002"

@@ -144,7 +144,7 @@ class TestConnections:
         ).fetchall()
         assert killed == [(True,)]
         wait_until(lambda: len(server.sessions(conn.info.dbname)) == 1)
-        assert client.check() == "0001"
+        assert client.check() == "0002"
 
     def test_session_is_not_reused_after_an_error_within(self, client: Client) -> None:
         for _ in range(20):

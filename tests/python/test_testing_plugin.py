@@ -84,7 +84,7 @@ class TestFixtures:
         """)
         result = run(f"--pgq-dsn={server.dsn()}")
         result.assert_outcomes(passed=4, failed=1)
-        result.stdout.fnmatch_lines(["*'0001' == 'none'*"])
+        result.stdout.fnmatch_lines(["*'0002' == 'none'*"])
         assert databases(server) == []
 
     def test_names_carry_the_worker(

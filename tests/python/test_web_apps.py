@@ -99,7 +99,7 @@ class TestStarlette:
         before = files()
         tasks = app.app.router.lifespan_context = Tasks(app.app.router.lifespan_context)
         with TestClient(app.app) as browser:
-            assert browser.get("/healthz").json() == {"schema": "0001"}
+            assert browser.get("/healthz").json() == {"schema": "0002"}
             answers = [browser.post("/orders", json={"total": n}) for n in range(5)]
             assert [answer.json() for answer in answers] == [{"order": n + 1} for n in range(5)]
             wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], PATIENCE)

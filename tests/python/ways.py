@@ -18,7 +18,7 @@ from types import MappingProxyType
 import servers
 from servers import ROOT, SINGLE_FILE
 
-NEWEST = "0001"
+NEWEST = "0002"
 
 # What a schema may be called when its owner wants to see everything break.
 ODD = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'

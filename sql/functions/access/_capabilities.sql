@@ -71,6 +71,7 @@ as $$
       ('test_routing', 'function', '{observer,admin}'),
       ('doctor', 'function', '{observer,admin}'),
       ('schema_version', 'function', '{producer,worker,observer,admin}'),
+      ('min_client_version', 'function', '{producer,worker,observer,admin}'),
       ('grant_access', 'function', '{owner}'),
       ('revoke_access', 'function', '{owner}'),
       ('queues', 'view', '{observer,admin}'),

@@ -12,7 +12,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0001';
+  return '0002';
 end
 $$;
 

@@ -1,0 +1,1 @@
+-- Changes the tables of release 0001 to those of release 0002.

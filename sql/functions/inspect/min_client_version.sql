@@ -1,0 +1,21 @@
+-- min_client_version: returns the oldest version of the Python package whose calls this schema
+-- supports.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A package that finds a schema newer than its own compares its version with this one.
+create or replace function min_client_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0.1.0';
+end
+$$;
+
+comment on function min_client_version is
+  'Returns the oldest version of the Python package whose calls this schema supports, such as '
+  '0.1.0.';
