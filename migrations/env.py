@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from contextlib import nullcontext
+from functools import partial
 from typing import Any
 
 from alembic import context
@@ -21,6 +22,7 @@ from sqlalchemy import Connection, NullPool, create_engine
 from sqlalchemy.exc import DBAPIError
 
 from pgq_sql import _install
+from pgq_sql._releases import BASE
 from pgq_sql.alembic import execute
 from pgq_sql.errors import PgqError
 
@@ -41,7 +43,10 @@ def online() -> None:
     connection: Connection | None = config.attributes.get("connection")
     if connection is None:
         engine = create_engine(
-            "postgresql+psycopg://", creator=_install.connect, poolclass=NullPool
+            "postgresql+psycopg://",
+            creator=_install.connect,
+            poolclass=NullPool,
+            isolation_level="READ COMMITTED",
         )
         with engine.begin() as connection:
             run(connection=connection)
@@ -63,14 +68,26 @@ def run(**target: Any) -> None:
         context.run_migrations()
         return
     with context.begin_transaction():
+        if migration.as_sql:
+            execute(migration, _install.READ_COMMITTED)
         prelude(migration)
         reached.append(migration.get_current_heads())
-        if not migration.as_sql:
-            for head in reached[-1]:
-                _install.refuse_unknown(head, schema)
-        context.run_migrations()
+        if migration.as_sql or not is_past_head(migration, reached[-1]):
+            context.run_migrations()
         for statement in (*(() if reached[-1] else _install.remove()), *_install.postlude()):
             execute(migration, statement)
+
+
+def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:
+    """Return whether an upgrade finds a newer schema that supports this package.
+
+    Raises VersionMismatch for an unknown release in all other cases.
+    """
+    found = ", ".join(sorted(heads)) or BASE
+    if migration.opts["fn"].__name__ == "upgrade":
+        return _install.is_newer(partial(execute, migration), schema, found)
+    _install.refuse_unknown(found, schema)
+    return False
 
 
 def prelude(migration: MigrationContext) -> None:

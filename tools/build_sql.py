@@ -22,10 +22,9 @@ from functools import cached_property
 from pathlib import Path
 
 from pgq_sql import _install
-from pgq_sql._releases import BASE, split
+from pgq_sql._releases import BASE, FIRST, split
 
 ROOT = Path(__file__).resolve().parents[1]
-FIRST = "0001"
 SINGLE = "sql/pgq_sql.sql"
 RELEASES = "migrations/releases"
 SUMS = f"{RELEASES}/SHA256SUMS"
@@ -182,7 +181,7 @@ HEADER = r"""
   \set schema pgq_sql
 \endif
 
-begin;
+begin isolation level read committed;
 
 set local pgq_install.schema = :'schema';
 """

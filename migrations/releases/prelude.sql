@@ -83,5 +83,10 @@ begin
     execute format('select string_agg(version_num, '', '' order by version_num)
       from %I.alembic_version', target) into release;
   end if;
+  -- After TRUNCATE or a schema-only restore that table is empty, and the functions say it.
+  if release is null and to_regproc('_finish_release') is not null then
+    release := schema_version();
+    insert into alembic_version (version_num) values (release);
+  end if;
   perform set_config('pgq_install.release', coalesce(release, 'base'), true);
 end $$;

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import psycopg
@@ -15,6 +15,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from . import _releases
 from ._releases import BASE
+from ._versions import require_supported
 from .errors import PgqError, VersionMismatch
 
 SCHEMA = "pgq_sql"
@@ -26,6 +27,8 @@ create table alembic_version (
   version_num varchar(32) not null,
   constraint alembic_version_pkc primary key (version_num)
 );"""
+
+READ_COMMITTED = "set transaction isolation level read committed;"
 
 CONNECT_TIMEOUT = 10
 """Seconds, where neither the connection string nor the environment says."""
@@ -54,6 +57,18 @@ class Change:
 
     start: str
     end: str
+    repaired: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Status:
+    """The state of an installation."""
+
+    release: str
+    damaged: bool = False
+    """A restore or TRUNCATE has removed privileges or installation records."""
+    unused_tables: bool = False
+    """Empty history tables of release 0001 can be dropped."""
 
 
 def resolve(release: str) -> str:
@@ -75,14 +90,34 @@ def refuse_unknown(found: str, schema: str) -> None:
         )
 
 
+def is_newer(run: Run, schema: str, found: str) -> bool:
+    """Return whether a schema is newer than this package, as after a rollback of the code.
+
+    Raises VersionMismatch if the release is unknown and does not support this package.
+    """
+    if (
+        found not in _releases.path()
+        and _call(run, schema, "schema_version") == found
+        and (min_client := _call(run, schema, "min_client_version"))
+    ):
+        require_supported(found, min_client)
+        return True
+    refuse_unknown(found, schema)
+    return False
+
+
 def at_least(target: str, found: str) -> str:
-    """Where an upgrade ends: it never leads back."""
-    return max(target, found, key=_releases.path().index)
+    """Return the release at which an upgrade ends; it never goes back."""
+    return max(target, found, key=_number)
 
 
 def at_most(target: str, found: str) -> str:
-    """Where a downgrade ends: it never leads forward."""
-    return min(target, found, key=_releases.path().index)
+    """Return the release at which a downgrade ends; it never goes forward."""
+    return min(target, found, key=_number)
+
+
+def _number(release: str) -> int:
+    return 0 if release == BASE else int(release)
 
 
 def prelude(schema: str) -> Iterator[str]:
@@ -125,11 +160,14 @@ def apply(run: Run, schema: str, choose: Callable[[str], str]) -> Change:
     for statement in prelude(schema):
         run(statement)
     found = run("select current_setting('pgq_install.release')").fetchone()[0]
-    refuse_unknown(found, schema)
-    change = Change(found, choose(found))
-    for statement in (*changes(change.start, change.end), *postlude()):
+    if is_newer(run, schema, found) and choose(found) == found:
+        steps: Iterable[str] = ()
+    else:
+        refuse_unknown(found, schema)
+        steps = changes(found, choose(found))
+    for statement in (*steps, *postlude()):
         run(statement)
-    return change
+    return Change(found, choose(found))
 
 
 def migrate(
@@ -137,15 +175,17 @@ def migrate(
 ) -> Change:
     """Bring a database to a release, in one transaction; only with `downgrade` back to one.
 
+    Also repairs the privileges and records that a restore or TRUNCATE removed.
     Safe in any number of processes and threads at once. `dsn` defaults to PGQ_DSN, then to
     libpq's variables.
     """
     target = resolve(to)
 
     def choose(found: str) -> str:
-        refuse_unknown(found, schema)
         if downgrade:
             return at_most(target, found)
+        if found not in _releases.path():
+            return found
         if at_least(target, found) != target:
             raise InstallError(
                 f'schema "{schema}" is at {found}, which is later than {target}',
@@ -155,12 +195,60 @@ def migrate(
 
     with connect(dsn) as conn:
         # The usual case at an application's start: nothing to do, so no lock.
-        with suppress(psycopg.errors.InsufficientPrivilege):
-            found = installed(conn, schema)
-            if choose(found) == found:
-                return Change(found, found)
-        conn.rollback()  # Who has looked holds a lock on the ledger that a downgrade waits for.
-        return apply(lambda statement: conn.execute(statement.encode()), schema, choose)
+        damaged = False
+        # If a concurrent migration or a missing privilege makes this fail, `apply` decides.
+        with suppress(psycopg.DatabaseError):
+            state = status(conn, schema)
+            damaged = state.damaged
+            if choose(state.release) == state.release and not (damaged or state.unused_tables):
+                return Change(state.release, state.release)
+        conn.rollback()  # Releases the read locks, which another migration may be waiting for.
+        return replace(apply(_runner(conn), schema, choose), repaired=damaged)
+
+
+def status(conn: psycopg.Connection[Any], schema: str) -> Status:
+    """Return the state of an installation. Raises VersionMismatch as `is_newer` does."""
+    run = _runner(conn)
+    recorded = installed(conn, schema)
+    if recorded == BASE:
+        if not _can_call(run, schema, "_finish_release"):
+            return Status(BASE)
+        # A concurrent installation may have committed since the first read.
+        empty = installed(conn, schema) == BASE
+        release = _call(run, schema, "schema_version") or BASE
+        is_newer(run, schema, release)
+        return Status(release, damaged=empty)
+    if is_newer(run, schema, recorded):
+        return Status(recorded)
+    conn.rollback()  # A downgrade that holds other locks may need the version table.
+    owner = "select pg_get_userbyid(nspowner) = current_user from pg_namespace where nspname = %s"
+    is_owner = conn.execute(owner, [schema]).fetchone() == (True,)
+    return Status(
+        recorded,
+        damaged=_call(run, schema, "_installation_findings") is not None,
+        unused_tables=is_owner and _call(run, schema, "_empty_legacy_tables") is not None,
+    )
+
+
+def _runner(conn: psycopg.Connection[Any]) -> Run:
+    return lambda statement: conn.execute(statement.encode())
+
+
+def _can_call(run: Run, schema: str, function: str) -> bool:
+    found = run(
+        "select 1 from pg_proc p join pg_namespace n on n.oid = p.pronamespace"
+        f" where n.nspname = {_literal(schema)} and p.proname = '{function}'"
+        " and has_function_privilege(p.oid, 'execute')"
+    )
+    return found.fetchone() is not None
+
+
+def _call(run: Run, schema: str, function: str) -> str | None:
+    """Return the first value of a function; None if there is none or it cannot be called."""
+    if not _can_call(run, schema, function):
+        return None
+    row = run(f"select {sql.Identifier(schema, function).as_string(None)}()::text").fetchone()
+    return None if row is None else str(row[0])
 
 
 def installed(conn: psycopg.Connection[Any], schema: str = SCHEMA) -> str:
@@ -186,9 +274,11 @@ def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
     if "connect_timeout" not in given and "PGCONNECT_TIMEOUT" not in os.environ:
         text = make_conninfo(text, connect_timeout=CONNECT_TIMEOUT)
     try:
-        return psycopg.connect(text)
+        conn = psycopg.connect(text, client_encoding="utf8", prepare_threshold=None)
     except psycopg.OperationalError as error:
         raise Unreachable(with_hint(error), hint=WHERE) from error
+    conn.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
+    return conn
 
 
 def with_hint(error: BaseException) -> str:

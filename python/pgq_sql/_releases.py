@@ -17,6 +17,8 @@ from typing import NamedTuple
 BASE = "base"
 """The name of what comes before the first release: no schema at all."""
 
+FIRST = "0001"
+
 
 class Step(NamedTuple):
     """One release further, or one back."""
@@ -48,15 +50,33 @@ def steps(start: str, end: str) -> Iterator[Step]:
 
 
 def upgrade(release: str) -> list[str]:
-    """The statements that lead to a release from the one before it."""
-    return [*read(f"{release}/up.sql"), *read(f"{release}/routines.sql")]
+    """Return the statements that lead to a release from the one before it."""
+    tables = read(f"{release}/up.sql")
+    if release == FIRST:
+        return [*tables, *_routines(release)]
+    return [_online(tables, _routines(release))]
 
 
 def downgrade(release: str) -> list[str]:
-    """The statements that lead from a release to the one before it."""
-    before = path()[path().index(release) - 1]
-    routines = () if before == BASE else read(f"{before}/routines.sql")
-    return [*read(f"{release}/down.sql"), *routines]
+    """Return the statements that lead from a release to the one before it."""
+    tables = read(f"{release}/down.sql")
+    if release == FIRST:
+        return [*tables]
+    return [_online(tables, _routines(path()[path().index(release) - 1]))]
+
+
+def _routines(release: str) -> tuple[str, ...]:
+    statements = read(f"{release}/routines.sql")
+    return (*statements[:-1], *read("finish_0001.sql")) if release == FIRST else statements
+
+
+def _online(tables: tuple[str, ...], routines: tuple[str, ...]) -> str:
+    """Return one statement that changes a schema while it is in use.
+
+    With separate statements, the locks would be held for several hundred network round trips.
+    """
+    body = (*read("lock.sql"), *tables, "drop function _lock_for_migration;", *routines)
+    return "\n\n".join(("do $release$ begin", *body, "end $release$;"))
 
 
 @cache

@@ -14,8 +14,8 @@ from typing import Annotated, cast
 import psycopg
 
 from . import _install
-from ._releases import BASE
-from .errors import PgqError
+from ._releases import BASE, path
+from .errors import PgqError, VersionMismatch
 
 try:
     import typer
@@ -55,7 +55,7 @@ app = typer.Typer(
 
 Start = Annotated[str, typer.Option("--from", help="The release that is there.")]
 End = Annotated[str, typer.Option("--to", help="A release such as 0001, or head, or base (none).")]
-Check = Annotated[bool, typer.Option("--check", help="Change nothing; exit 1 if not at --to.")]
+Check = Annotated[bool, typer.Option("--check", help="Change nothing; exit 1 if there is work.")]
 Downgrade = Annotated[
     bool, typer.Option("--downgrade", help="Go back to --to, which loses data; base removes all.")
 ]
@@ -69,29 +69,42 @@ def migrate(
     downgrade: Downgrade = False,
     as_json: AsJson = False,
 ) -> None:
-    """Install the schema, or bring it to another release, in one transaction."""
+    """Install, upgrade or repair the schema, in one transaction."""
     if downgrade and to == _install.HEAD:
         raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
     if check:
-        target = _install.resolve(to)
-        with reaching(dsn), _install.connect(dsn) as conn:
-            found = _install.installed(conn, schema)
-        if as_json:
-            print_json({"schema": schema, "start": found, "end": target})
-        else:
-            print(f'schema "{schema}" is at {found}')
-        _install.refuse_unknown(found, schema)
-        if found != target:
-            fail(f"{target} is wanted. Run: pgq migrate", FAILED)
+        _check(dsn, schema, _install.resolve(to), as_json)
         return
     with reaching(dsn):
         change = _install.migrate(dsn, to=to, schema=schema, downgrade=downgrade)
     if as_json:
-        print_json({"schema": schema, "start": change.start, "end": change.end})
+        repaired = {"repaired": True} if change.repaired else {}
+        print_json({"schema": schema, "start": change.start, "end": change.end, **repaired})
     elif change.start == change.end:
-        print(f'schema "{schema}" is at {change.end}: nothing to do')
+        done = "repaired its privileges and records" if change.repaired else "nothing to do"
+        print(f'schema "{schema}" is at {change.end}: {done}')
     else:
         print(f'schema "{schema}" went from {change.start} to {change.end}')
+
+
+def _check(dsn: str, schema: str, target: str, as_json: bool) -> None:
+    def report(release: str) -> None:
+        if as_json:
+            print_json({"schema": schema, "start": release, "end": target})
+        else:
+            print(f'schema "{schema}" is at {release}')
+
+    with reaching(dsn), _install.connect(dsn) as conn:
+        try:
+            state = _install.status(conn, schema)
+        except VersionMismatch:
+            report(_install.installed(conn, schema))
+            raise
+    report(state.release)
+    if state.release != target and state.release in path():
+        fail(f"{target} is wanted. Run: pgq migrate", FAILED)
+    if state.damaged:
+        fail("its privileges or installation records need repair. Run: pgq migrate", FAILED)
 
 
 def sql(
@@ -102,7 +115,7 @@ def sql(
 ) -> None:
     """Print what migrate would run, for somebody else to run."""
     first, last = _install.resolve(start), _install.resolve(to)
-    script = ["begin;", *_install.script(schema, first, last), "commit;"]
+    script = ["begin;", _install.READ_COMMITTED, *_install.script(schema, first, last), "commit;"]
     if as_json:
         print_json({"schema": schema, "start": first, "end": last, "statements": script})
         return
@@ -181,8 +194,8 @@ def _run() -> None:
     except _Wrong as error:
         message = clean(error.format_message()).removeprefix("Invalid value: ").rstrip(". ")
         message = message[:1].lower() + message[1:] + ("" if message.endswith("?") else ".")
-        path = error.ctx.command_path if error.ctx else "pgq"
-        fail(f"{message} See {path} --help.", USAGE)
+        command = error.ctx.command_path if error.ctx else "pgq"
+        fail(f"{message} See {command} --help.", USAGE)
     except typer.Abort:
         fail("nothing was done", FAILED)
     except (PgqError, psycopg.Error) as error:

@@ -1,9 +1,10 @@
--- done_job: finished and cancelled jobs of queues that keep history. Append-only, and dropped by
--- whole days: deleting a history of millions costs as much WAL as writing it, and leaves dead rows.
+-- done_job: finished and cancelled jobs of queues that keep history. Rows are never updated.
 --
--- A job names its day itself: keep_until is when it ended plus the queue's keep_done at enqueue.
--- The partition of a day is made by the first job that needs it (_add_done_day); sweep drops a day
--- when it is over. What is kept forever has a partition of its own.
+-- keep_until is the time at which the job ended plus the queue's keep_done at enqueue. The set of
+-- partitions is fixed (done_job_expiring, done_job_forever): a table created at run time would stop
+-- logical replicas and fire DDL event triggers.
+--
+-- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
 create table done_job (
   id bigint not null,
   queue_id bigint not null,
@@ -27,15 +28,16 @@ create table done_job (
   result jsonb,
   last_error text,
   done_at timestamptz not null,
-  keep_until timestamptz not null,
-  primary key (id, keep_until)
+  keep_until timestamptz not null
 ) partition by range (keep_until);
+
+alter table done_job replica identity full;
 
 create index done_job_done_at on done_job (queue_id, done_at);
 
 comment on table done_job is
-  'History: jobs that were acked or cancelled, by the day on which they may go. Written by ack, '
-  'ack_many, pop and cancel (_keep); its days are dropped by sweep.';
+  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_keep); '
+  'expired rows are removed by sweep.';
 comment on column done_job.id is 'The job''s id.';
 comment on column done_job.queue_id is 'Its queue.';
 comment on column done_job.priority is 'Its priority.';
@@ -59,4 +61,4 @@ comment on column done_job.progress is 'What the handler last said with heartbea
 comment on column done_job.result is 'What the ack said.';
 comment on column done_job.last_error is 'Error of its last failed run.';
 comment on column done_job.done_at is 'Database clock when it ended.';
-comment on column done_job.keep_until is 'Until then views show it; its day is dropped after that.';
+comment on column done_job.keep_until is 'Views show the job until then.';

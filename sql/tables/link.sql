@@ -19,7 +19,7 @@ declare
   ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
     || _unmarked();
 begin
-  perform set_config('pgq_sql.links', '', true);
+  perform set_config(_setting_name('links'), '', true);
   perform _mark_linked(ids);
   return null;
 end

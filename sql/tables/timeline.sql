@@ -1,9 +1,9 @@
--- timeline: on which of the server's timelines (_timeline) the queues were last in use. If it is
--- another now, there was a failover. Tokens of claims are above timeline * 2^32, and ids of jobs
--- are moved on (_enter_timeline), so that none is given again which the server has forgotten.
+-- timeline: the WAL timeline (_timeline) on which the queues were last used. If the server is on
+-- another one, there was a failover, a recovery or a pg_upgrade, and _enter_timeline raises the
+-- epoch.
 --
--- A sequence, for it holds one number that everybody sees at once, and that nobody waits for.
+-- It is a sequence because every session sees a new value at once, without waiting for a commit.
 create sequence timeline minvalue 0;
 
 comment on sequence timeline is
-  'The timeline of the server on which the queues were last in use. Written by whoever is first.';
+  'The WAL timeline on which the queues were last used. Written by _enter_timeline.';

@@ -23,7 +23,7 @@ select
   d.progress,
   d.headers,
   d.payload
-from done_job d
+from (table done_job union all table done_job_legacy) d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 

@@ -21,22 +21,10 @@ if TYPE_CHECKING:
     from servers import Connection, Server
 
 EMPTY = """
-do $$
-declare
-  part regclass;
-begin
-  for part in
-    select inhrelid from pg_inherits
-    where inhparent = 'pgq_sql.done_job'::regclass
-      and inhrelid <> 'pgq_sql.done_job_forever'::regclass
-  loop
-    execute format('drop table %s', part);
-  end loop;
-  truncate pgq_sql.queue, pgq_sql.lane, pgq_sql.mark, pgq_sql.job, pgq_sql.dead_job,
-    pgq_sql.done_job, pgq_sql.dedup, pgq_sql.subscription, pgq_sql.schedule,
-    pgq_sql.throttle, pgq_sql.link, pgq_sql.passed_over restart identity;
-end
-$$
+delete from pgq_sql.done_job;
+truncate pgq_sql.queue, pgq_sql.lane, pgq_sql.mark, pgq_sql.job, pgq_sql.dead_job,
+  pgq_sql.dedup, pgq_sql.subscription, pgq_sql.schedule,
+  pgq_sql.throttle, pgq_sql.link, pgq_sql.passed_over restart identity
 """
 
 CLOCK = ROOT / "tests" / "sql" / "support" / "clock.sql"

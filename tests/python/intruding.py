@@ -27,7 +27,7 @@ NO_SUCH_VIEW = {"42501", "55000"}
 
 GRANTED = """
 (select c.name from pgq_sql._capabilities() c join pgq_sql.access_grant a using (capability)
- where a.role = %(role)s::regrole)
+ where a.role::regrole = %(role)s::regrole)
 """
 FUNCTIONS = f"""
 select 'call', format('select pgq_sql.%%I(%%s)', p.proname, (

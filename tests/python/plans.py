@@ -43,8 +43,8 @@ BOUNDS = {
     "done_job_queue_id_done_at_idx": ("(queue_id = ", "(done_at > "),
 }
 NOTHING: Mapping[str, tuple[str, ...]] = {}
-# History is read by the day: its parts count as one table.
-PART = re.compile(r"^done_job_(\d+|forever)(?=_|$)")
+# The partitions of history count as one table.
+PART = re.compile(r"^done_job_(ring_\d+|long|forever|legacy)(?=_|$)")
 
 
 @dataclass(frozen=True)

@@ -31,8 +31,17 @@ SQLSTATES = frozenset(
     }
 )
 
-# Granting takes identifiers, which no static statement can.
-DYNAMIC_SQL = frozenset({"_add_done_day", "_apply_grants", "_sweep_history"})
+# These name roles or history partitions, which a static statement cannot take as parameters.
+DYNAMIC_SQL = frozenset(
+    {
+        "_apply_grants",
+        "_revoke_reads",
+        "_sweep_history",
+        "_expiry_days",
+        "_delete_history",
+        "_drop_legacy_tables",
+    }
+)
 
 # Columns that claim, heartbeat and release change: in an index they would end HOT updates.
 HOT_COLUMNS = frozenset({"attempt", "last_error", "lease_until", "token", "worker"})

@@ -53,6 +53,7 @@ class Tree:
             ROOT / "migrations", root / "migrations", ignore=shutil.ignore_patterns("0*", "SHA*")
         )
         shutil.copy(ROOT / "migrations/versions/0001_initial.py", root / "migrations/versions")
+        self.write("migrations/releases/finish_0001.sql", build_sql.FINISH)
         self.write("sql/tables/thing.sql", TABLE)
         self.function("_finish_release", "granted")
         self.function("hello", "one")

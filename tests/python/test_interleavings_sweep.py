@@ -307,55 +307,15 @@ def test_sweeps_share_out_what_there_is(stage: Stage) -> None:
     stage.race(Race([], some, RECOVER, 3, ends, then={RECOVER: 0}))
 
 
-def history(stage: Stage) -> object:
-    """How many days there are beside the one that is kept forever."""
-    return stage.say(
-        "count(*) from pg_inherits where inhparent = 'done_job'::regclass"
-        " and inhrelid <> 'done_job_forever'::regclass"
-    )
-
-
-@pytest.fixture
-def kept(stage: Stage) -> Stage:
-    """Two running jobs; the day on which the second's ack needs room has none yet."""
+@pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
+def test_acks_that_write_history_do_not_wait_for_each_other(stage, isolation):
     stage.say(
         "alter_queue('q', keep_done => '1 day')",
         "enqueue_many('q', array['1', '2']::jsonb[])",
-        "claim('q', 'w', 2, '999 hours')",
-        "alter_queue('q', keep_done => '0')",
+        "claim('q', 'w', 2)",
     )
-    stage.conn.execute("update pgq_sql.job set keep_done = '20 days'")
-    return stage
-
-
-@pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
-@pytest.mark.parametrize("commits", [True, False])
-def test_the_second_to_need_a_day_of_history_waits_for_the_first(
-    kept: Stage, commits: bool, isolation: str
-) -> None:
-    days = history(kept)
-    ends = [(1, "done" if commits else "running", 1, 1), (2, "done", 1, 1)]
-    kept.race(
-        Race([], ACK, "ack(2, 1)", "acked", ends, commits=commits, waits=True, isolation=isolation)
-    )
-    assert isinstance(days, int)
-    assert history(kept) == days + 1
-
-
-def test_a_new_day_of_history_holds_up_no_one_else(kept: Stage) -> None:
-    """Neither readers nor acks whose day is there, nor sweeps that want the same day."""
-    kept.say("alter_queue('q', keep_done => '1 day')", "enqueue('q')")
-    kept.say("claim('q', 'w')")
-    kept.conn.execute("update pgq_sql.queue set keep_done = '20 days' where current")
-    opener, other, sweeper = kept.session(), kept.session(), kept.session()
-    for session in (other, sweeper):
-        session.execute("set statement_timeout = '5s'")
-    with opener.transaction():
-        assert say(opener, ACK) == "acked"
-        assert say(other, "count(*) from done_jobs") == 0
-        assert say(other, "ack(3, 1)") == "acked"
-        assert say(sweeper, "count from sweep() where task = 'history'") == 0
-    assert kept.places() == [(1, "done", 1, 1), (2, "running", 1, 1), (3, "done", 1, 1)]
+    ends = [(1, "done", 1, 1), (2, "done", 1, 1)]
+    stage.race(Race([], ACK, "ack(2, 1)", "acked", ends, isolation=isolation))
 
 
 @pytest.fixture
@@ -365,7 +325,6 @@ def over(stage: Stage) -> Stage:
         "alter_queue('q', keep_done => '20 days')",
         "enqueue_many('q', array['1', '2']::jsonb[])",
         "claim('q', 'w', 2)",
-        "_add_done_day(clock_timestamp() - interval '20 days')",
     )
     stage.conn.execute("update pgq_sql.job set keep_done = interval '-20 days' where id = 1")
     assert stage.say(ACK) == "acked"
@@ -387,12 +346,24 @@ def test_a_sweep_does_not_wait_for_a_long_reader_of_history_nor_do_acks(over: St
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_acks_go_on_when_the_sweep_that_drops_a_day_ends(over: Stage, commits: bool) -> None:
+def test_acks_do_not_wait_for_a_sweep_that_truncates(over: Stage, commits: bool) -> None:
     sweeper, acker = over.session(), over.session()
     with sweeper.transaction(force_rollback=not commits):
         assert say(sweeper, "count from sweep() where task = 'history'") == 1
-        call = Call(acker, "select ack(2, 1)")
-        wait_for_lock(over.conn, acker.info.backend_pid)
-    assert call.end() == "acked"
+        acker.execute("set lock_timeout = '5s'")
+        assert say(acker, "ack(2, 1)") == "acked"
     left = over.conn.execute("select id from pgq_sql.done_job order by id").fetchall()
     assert left == ([(2,)] if commits else [(1,), (2,)])
+
+
+def test_a_row_committed_while_a_sweep_waits_for_its_partition_is_kept(over):
+    sweeper, acker = over.session(), over.session()
+    over.conn.execute("update pgq_sql.job set keep_done = '288 hours'")  # 32 days after job 1
+    with sweeper.transaction(force_rollback=True):
+        sweeper.execute("alter function _sweep_history reset lock_timeout")
+        with acker.transaction():
+            assert say(acker, "ack(2, 1)") == "acked"
+            call = Call(sweeper, "select count from sweep() where task = 'history'")
+            wait_for_lock(over.conn, sweeper.info.backend_pid)
+        assert call.end() == 0
+        assert say(sweeper, "count(*) from done_jobs") == 1

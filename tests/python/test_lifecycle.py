@@ -118,16 +118,9 @@ def test_what_cannot_become_a_letter_stops_nobody(conn: Connection) -> None:
 )
 def test_settings_of_the_session_change_nothing(conn: Connection, setting: str) -> None:
     conn.execute("select pgq_sql.create_queue('q', keep_done => '1 day')")
-    conn.execute("select pgq_sql._add_done_day('2001-01-01')")
+    conn.execute("select pgq_sql.enqueue('q')")
+    conn.execute("update pgq_sql.job set keep_done = '-2 days'; select pgq_sql.pop('q')")
     conn.execute(f"set {setting}".encode())
     dropped = "select count from pgq_sql.sweep() where task = 'history'"
     assert scalar(conn, dropped) == 1
     assert conn.execute("select * from pgq_sql.doctor()").fetchall() == []
-
-
-def test_a_temporary_table_is_not_taken_for_a_day_of_history(conn: Connection) -> None:
-    conn.execute("select pgq_sql.create_queue('q', keep_done => '1 day')")
-    (day,) = conn.execute("select pgq_sql._done_day('2001-01-01')").fetchone() or ("",)
-    conn.execute(f"create temp table {day} ()".encode())
-    conn.execute("select pgq_sql._add_done_day('2001-01-01')")
-    assert scalar(conn, f"select to_regclass('pgq_sql.{day}') is not null") is True

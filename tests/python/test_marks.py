@@ -93,7 +93,7 @@ def producer_slow_to_lock(connect: Connect, delay: str | None = None) -> bool:
     """The producer is descheduled between its first look at the clock and its lock."""
     producer, other = connect(autocommit=False), connect()
     # As in a session that has made jobs before: without options it is one statement.
-    producer.execute("set pgq_sql.timeline = '0'")
+    producer.execute("select pgq_sql._enter_timeline()")
     producer.execute("set test.slow = 'once'")
     found: list[int] = []
     thread = threading.Thread(target=lambda: found.append(enqueue(producer, delay)))

@@ -16,6 +16,10 @@ if TYPE_CHECKING:
 ACCEPTED = {
     # GRANT and REVOKE take no parameters; each name was quoted when the text was put together.
     ("_apply_grants", "text type variable is not sanitized"),
+    ("_revoke_reads", "text type variable is not sanitized"),
+    # The checker cannot read dynamic SQL. One deletes, the other needs a new snapshot.
+    ("_delete_history", "routine is marked as VOLATILE, should be STABLE"),
+    ("_expiry_days", "routine is marked as VOLATILE, should be STABLE"),
     # The oid of this schema's own table is the same for a statement, not for all time.
     ("_idle_key", "routine is marked as STABLE, should be IMMUTABLE"),
     ("_lane_key", "routine is marked as STABLE, should be IMMUTABLE"),

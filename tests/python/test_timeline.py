@@ -89,7 +89,7 @@ def test_others_wait_while_ids_are_moved_on(conn: Connection, connect: Connect) 
     conn.execute("select pgq_sql.create_queue('q')")
     make(conn)
     take_over(conn)
-    patch(conn, *slow("_enter_timeline", "      perform setval(ids, "))
+    patch(conn, *slow("_start_epoch", "  perform setval(ids, "))
     second = connect()
     asleep = "select wait_event = 'PgSleep' from pg_stat_activity where pid = %s"
     with held_up(conn, connect(), MADE) as first:

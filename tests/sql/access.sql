@@ -6,7 +6,7 @@ create role pgq_test_worker;
 create role pgq_test_observer;
 create role pgq_test_admin;
 create role pgq_test_stranger;
-select plan(29 + (select count(*) * 5 from _capabilities())::int);
+select plan(37 + (select count(*) * 5 from _capabilities())::int);
 select create_queue('q');
 
 select grant_access('pgq test Producer', 'producer');
@@ -101,16 +101,18 @@ select throws_ok(
   $$ select grant_access(pg_get_userbyid(nspowner), 'worker') from pg_namespace
      where nspname = 'pgq_sql' $$, '22023', null, 'the owner needs no capability');
 
--- Whatever came in by another door goes with the next change.
+-- The next change revokes privileges that are not recorded, except read privileges.
 grant usage on schema pgq_sql to pgq_test_stranger;
 grant execute on function pgq_sql.ack to pgq_test_stranger;
-grant select on pgq_sql.job to pgq_test_stranger;
+grant select, delete on pgq_sql.job to pgq_test_stranger;
 select grant_access('pgq_test_admin', 'observer');
 select is(
   pg_temp.as_role('pgq_test_stranger', 'select pgq_sql.ack(1, 1)'), '42501',
   'a grant that is not recorded is taken back');
 select is(
-  has_table_privilege('pgq_test_stranger', 'pgq_sql.job', 'select'), false, 'from tables too');
+  has_table_privilege('pgq_test_stranger', 'pgq_sql.job', 'delete'), false, 'from tables too');
+select is(
+  pg_temp.as_role('pgq_test_stranger', 'select * from pgq_sql.job'), 'done', 'but SELECT stays');
 
 alter role pgq_test_observer rename to pgq_test_watcher;
 select grant_access('pgq_test_admin', 'producer');
@@ -125,17 +127,32 @@ select is(
   pg_temp.as_role('pgq_test_watcher', 'select * from pgq_sql.jobs'), '42501',
   'and does not go to another of that name');
 
--- Days of history are tables that come later, when default privileges may say something else.
-do $$ begin
-  execute format(
-    'alter default privileges for role %I in schema pgq_sql grant select on tables to public',
-    (select nspowner::regrole::text from pg_namespace where nspname = 'pgq_sql'));
-end $$;
-select create_queue('kept', keep_done => '1 day');
+-- With every function open to PUBLIC, admin functions check the caller themselves.
+create role pgq_test_member in role pgq_test_admin;
+grant execute on all functions in schema pgq_sql to public;
+select is(pg_temp.as_role(role, query), answer, format('open to PUBLIC, %s: %s', role, query))
+from (values
+  ('pgq_test_stranger', 'select pgq_sql.purge_queue(''q'')', '42501'),
+  ('pgq test Producer', 'select pgq_sql.drop_queue(''q'', true)', '42501'),
+  ('pgq_test_admin', 'select pgq_sql.grant_access(''pgq_test_stranger'', ''admin'')', '42501'),
+  ('pgq_test_admin', 'select pgq_sql.purge_queue(''q'')', 'done'),
+  ('pgq_test_member', 'select pgq_sql.purge_queue(''q'')', 'done')
+) v (role, query, answer);
 select is_empty(
-  $$ select c.relname from pg_class c cross join aclexplode(c.relacl) a
-     where c.relnamespace = 'pgq_sql'::regnamespace and c.relname ~ '^done_job_' and a.grantee = 0 $$,
-  'a new day is not open to everybody');
+  $$ select c.name from _capabilities() c
+     join pg_proc p on p.proname = c.name and p.pronamespace = 'pgq_sql'::regnamespace
+     where p.prosrc not like format(E'%%\nbegin\n  perform _check_caller(%L);%%', c.name)
+     group by c.name having array_agg(c.capability) <@ '{admin,owner}' $$,
+  'every admin function begins with that check');
+select _repair();
+select ok(
+  not has_function_privilege('public', 'purge_queue(text)', 'execute'), 'a repair closes them');
+
+create function public.purge_q() returns bigint security definer return pgq_sql.purge_queue('q');
+alter function public.purge_q owner to pgq_test_admin;
+select is(
+  pg_temp.as_role('pgq_test_stranger', 'select public.purge_q()'), 'done',
+  'an admin''s own SECURITY DEFINER function works for any caller');
 
 select * from finish();
 rollback;

@@ -1,8 +1,8 @@
--- keep_done: what becomes history, what of it is kept, for how long, and how its days come and go.
+-- keep_done: what becomes history, what of it is kept, for how long, and how it is removed.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(71);
+select plan(64);
 
 -- The clock stands at noon of tomorrow (UTC), so that no test runs into midnight; at('1 day') is
 -- noon of the day after.
@@ -15,21 +15,10 @@ create function pg_temp.at(later interval) returns void language sql as $$
 $$;
 select pg_temp.at('0');
 
--- The days that have a partition, as days after noon().
-create function pg_temp.days() returns int[] language sql as $$
-  select coalesce(array_agg(d.day - (pg_temp.noon() at time zone 'UTC')::date order by d.day), '{}')
-  from (
-    select to_date(substring(c.relname from '^done_job_(\d{8})$'), 'YYYYMMDD') as day
-    from pg_inherits i join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'pgq_sql.done_job'::regclass
-  ) d where d.day is not null
-$$;
-select is(pg_temp.days(), '{}', 'without history there are no days');
+create temp table relations as select oid from pg_class where relnamespace = 'pgq_sql'::regnamespace;
 
 select create_queue('none');
-select is(pg_temp.days(), '{}', 'a queue that keeps none needs none');
 select create_queue('q', keep_done => '1 day', retry_delay => '0', max_payload => 100);
-select is(pg_temp.days(), '{1}', 'one that does has the day of its first job at once');
 
 -- Enqueue and claim one job; the answer is its id and token.
 create function pg_temp.held(
@@ -172,13 +161,11 @@ select results_eq(
 from j;
 select is(ack(job, token), 'acked', 'and its job can still be ended') from j order by job limit 1;
 
--- Days come and go.
+-- Expired history is removed by days.
 create function pg_temp.swept() returns bigint language sql as
   $$ select count from pgq_sql.sweep() where task = 'history' $$;
 create temp table first_day as select count(*) as n from done_jobs;
-select is(pg_temp.days(), '{1,2}', 'all that on one day, and claims have made the next');
 select is(pg_temp.swept(), 0::bigint, 'sweep has no day to drop');
-select is(pg_temp.days(), '{1,2}', 'and none to make');
 select pg_temp.at('23 hours');
 select is(
   (select count(*) from done_jobs), (select n from first_day), 'all is there for keep_done');
@@ -192,10 +179,8 @@ select pg_temp.at('3 days');
 select enqueue('q', '"later"');
 select alter_queue('q', keep_done => '0');
 select ack(job_id, token) from claim('q', 'w');
-select is(pg_temp.days(), '{1,2,3,4}', 'a day that nobody made is made by the job that needs it');
 select alter_queue('q', keep_done => '1 day');
-select is(pg_temp.swept(), 2::bigint, 'sweep drops the days that are over');
-select is(pg_temp.days(), '{3,4,5}', 'and no other');
+select is(pg_temp.swept(), 1::bigint, 'sweep removes the day that is over');
 select results_eq(
   $$ select payload from done_jobs $$, $$ values (jsonb '"later"') $$, 'the job is there');
 select is((select count(*) from done_job), 1::bigint, 'and none of the old ones');
@@ -211,16 +196,13 @@ select ack(job, token) from pg_temp.held('q', '"read"');
 declare reader cursor for select * from done_jobs;
 fetch reader;
 select pg_temp.at('8 days');
-select is(pg_temp.swept(), 0::bigint, 'no day goes or comes that is being read');
-select is(pg_temp.days(), '{5,6,7}', 'none');
+select is(pg_temp.swept(), 0::bigint, 'a partition that is being read is not truncated');
 close reader;
 select cmp_ok(pg_temp.swept(), '>', 0::bigint, 'they go with the next sweep');
-select is(pg_temp.days(), '{9,10}', 'and come');
 
--- A change is for jobs that come after it, and days are made for both.
+-- A change is for jobs that come after it.
 select enqueue('q', '"short"');
 select alter_queue('q', keep_done => '10 days');
-select is(pg_temp.days(), '{9,10,18}', 'a change makes the new day');
 select enqueue('q', '"long"');
 select ack(job_id, token) from claim('q', 'w', 2);
 select results_eq(
@@ -232,7 +214,7 @@ select ack(job, token) from pg_temp.held('q', '"none"');
 select is((select count(*) from done_jobs), 2::bigint, 'without history what was kept stays');
 select pg_temp.at('19 days 13:00');
 select pg_temp.swept();
-select is(pg_temp.days(), '{}', 'until the last day is over');
+select is((select count(*) from done_job), 0::bigint, 'until the last day is over');
 
 -- A day has no gap before the next one.
 select create_queue('midnight', keep_done => '1 day');
@@ -240,8 +222,24 @@ select pg_temp.at('30 days 11:59:58');
 select ack(job, token) from pg_temp.held('midnight');
 select pg_temp.at('30 days 12:00:00');
 select ack(job, token) from pg_temp.held('midnight');
-select is(pg_temp.days() @> '{31,32}', true, 'each half of a night has its day');
-select is((select count(*) from done_jobs where queue = 'midnight'), 2::bigint, 'and its jobs');
+select is((select count(*) from done_jobs where queue = 'midnight'), 2::bigint, 'both jobs are kept');
+
+-- Two turns of the ring, with one job a day for each retention and one sweep a day.
+select create_queue('d' || d, keep_done => d * interval '1 day') from unnest('{1,14,15}'::int[]) d;
+create function pg_temp.run_day(day int) returns bigint language sql as $$
+  select pg_temp.at(day * interval '1 day');
+  select ack(job, token) from unnest('{d1,d14,d15}'::text[]) q, pg_temp.held(q);
+  select pg_temp.swept();
+  select count(*) from done_job;
+$$;
+select is(
+  array(select pg_temp.run_day(39 + n) from generate_series(1, 34) n),
+  array(select (least(n, 2) + least(n, 15) + least(n, 16))::bigint from generate_series(1, 34) n),
+  'each job is stored until the end of the day on which it expires');
+select is(
+  (select sum(n_tup_del) from pg_stat_xact_user_tables where relname like 'done_job_ring%'), 0.0,
+  'no row of the ring is deleted');
+select is(pg_temp.run_day(100), 3::bigint, 'a partition that was reused before a sweep is cleaned');
 
 -- The longest, and forever.
 select create_queue('long', keep_done => '9007199254740 ms', keep_dead => '9007199254740 ms');
@@ -277,10 +275,12 @@ from unnest(array['expires_in', 'visibility_timeout', 'retry_delay']) setting;
 select skip('intervals are finite before PostgreSQL 17', 7);
 \endif
 
--- History is read through views: the table is nobody's, and neither are its days.
+select set_eq(
+  $$ select oid from pg_class where relnamespace = 'pgq_sql'::regnamespace $$,
+  'select oid from relations', 'no relation was created or dropped');
+
+-- An observer reads history through the views only.
 create role pgq_test_historian;
-grant usage on schema pgq_sql to pgq_test_historian;
-grant select on done_job, done_job_forever to pgq_test_historian;
 select grant_access('pgq_test_historian', 'observer');
 select is_empty(
   $$ select c.relname from pg_class c

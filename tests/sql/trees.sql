@@ -338,7 +338,7 @@ select purge_queue('letters');
 select pg_temp.put('p');
 select pg_temp.put('a', 'p'), pg_temp.put('b', 'p');
 select is(pg_temp.take(), 'a b', 'two children run');
-select set_config('pgq_sql.links', '', true);
+select set_config(_setting_name('links'), '', true);
 select ack_many(array_agg(job_id), array_agg(token), array_agg(payload))
 from (select * from jobs where state = 'running' order by job_id) j;
 select is(

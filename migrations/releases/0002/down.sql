@@ -1,2 +1,169 @@
 -- Changes the tables of release 0002 back to those of release 0001.
+
+-- An older snapshot would miss history that was committed while this waited for its locks.
+do $$ begin perform _need_read_committed('a downgrade'); end $$;
+
+comment on column job.token is
+  'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
+
+do $$
+begin
+  perform _lock_for_migration('{
+    {queue, access share}, {job, access share}, {dead_job, access share}, {dedup, access share},
+    {schedule, access share}, {subscription, access share}, {access_grant, access exclusive},
+    {queues, view}, {subscriptions, view}, {dedup_keys, view}, {schedules, view},
+    {all_jobs, view}, {jobs, view}, {dead_jobs, view}, {done_jobs, view},
+    {link, share}, {done_job, access exclusive}, {done_job_legacy, access exclusive}}');
+end $$;
+
+do $$ begin perform _sync_access_grants(); end $$;
+alter table access_grant
+  alter column role type regrole using role::regrole,
+  drop column role_oid,
+  drop column table_oid,
+  drop column prior_grants;
+
+-- History goes back into daily partitions: the legacy tables are attached, other rows are copied.
+alter table done_job detach partition done_job_expiring;
+alter table done_job detach partition done_job_forever;
+alter table done_job_forever rename to done_job_forever_0002;
+alter table done_job_forever_0002 drop constraint done_job_forever_pkey;
+drop index done_job_forever_queue_id_done_at_idx;
+alter table done_job add primary key (id, keep_until), replica identity default;
+
+create table done_job_forever partition of done_job for values from ('infinity') to (maxvalue);
+
+comment on table done_job_forever is 'History that is kept forever.';
+
+do $$
+declare
+  day text;
+  part text;
+begin
+  for day in
+    select right(c.relname, 8)
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass and c.relname ~ '^done_job_[0-9]{8}$'
+    union
+    select to_char(keep_until at time zone 'UTC', 'YYYYMMDD') from done_job_expiring
+  loop
+    part := 'done_job_' || day;
+    if to_regclass(format('%I.%I', current_schema(), part)) is null then
+      execute format('create table %I (like done_job including all)', part);
+    else
+      execute format('alter table %I no inherit done_job_legacy', part);
+    end if;
+    execute format('alter table done_job attach partition %I for values from (%L) to (%L)',
+      part, day || ' 00:00+00', day || ' 24:00+00');
+  end loop;
+end $$;
+
+insert into done_job
+table done_job_expiring union all table done_job_forever_0002 union all table done_job_legacy;
+
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('grant select on %s to %s', t.added,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      select relid, 'done_job'::regclass from pg_partition_tree('done_job')
+    ) t (added, model)
+    join pg_class c on c.oid = t.model
+    cross join lateral aclexplode(c.relacl) x
+    where x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;
+
+-- These definitions of release 0001 replace those that depend on what is dropped below.
+create or replace view done_jobs as
+select
+  d.id as job_id,
+  q.name as queue,
+  d.outcome,
+  d.result,
+  d.done_at,
+  d.keep_until,
+  d.priority,
+  d.run_at,
+  d.enqueued_at,
+  d.expires_at,
+  d.attempt,
+  coalesce(d.max_attempts, q.max_attempts) as max_attempts,
+  d.token,
+  d.worker,
+  d.last_error,
+  d.dedup_key,
+  d.group_key,
+  d.parent_id,
+  coalesce(d.redrives, 0) as redrives,
+  d.progress,
+  d.headers,
+  d.payload
+from done_job d
+join queue q on q.version = d.settings
+where d.keep_until > (select _now());
+
+create or replace function _unmarked()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+
+create or replace function _link_committed()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
+    || _unmarked();
+begin
+  perform set_config('pgq_sql.links', '', true);
+  perform _mark_linked(ids);
+  return null;
+end
+$$;
+
+do $$
+begin
+  if to_regclass('done_job_legacy_forever') is not null then
+    drop table done_job_legacy_forever;
+  end if;
+end $$;
+drop table done_job_expiring, done_job_forever_0002, done_job_legacy;
+drop sequence epoch;
+drop function _capability_privileges;
+drop function _check_caller;
+drop function _delete_history;
+drop function _drop_legacy_tables;
+drop function _empty_legacy_tables;
+drop function _epoch_lock_key;
+drop function _expiry_days;
+drop function _granted_privileges;
+drop function _installation_findings;
+drop function _is_subscriber;
+drop function _repair;
+drop function _required_privileges;
+drop function _revoke_reads;
+drop function _role_capabilities;
+drop function _setting_name;
+drop function _start_epoch;
+drop function _sync_access_grants;
 drop function min_client_version;
+drop function raise_epoch;
+
+comment on sequence timeline is
+  'The timeline of the server on which the queues were last in use. Written by whoever is first.';
+comment on table done_job is
+  'History: jobs that were acked or cancelled, by the day on which they may go. Written by ack, '
+  'ack_many, pop and cancel (_keep); its days are dropped by sweep.';
+comment on column done_job.keep_until is 'Until then views show it; its day is dropped after that.';
+comment on column access_grant.role is 'An existing role.';

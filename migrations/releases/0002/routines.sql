@@ -16,6 +16,21 @@ return clock_timestamp();
 
 comment on function _now is 'Database clock: the only one that decides anything. Private.';
 
+-- _setting_name: returns the name of a session setting that belongs to this installation.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  One session can use several installations in a database, and they must not share a
+--         setting. The planner reduces a call with a literal to a constant.
+create or replace function _setting_name(name text)
+returns text
+language sql
+stable
+return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+
+comment on function _setting_name is
+  'Returns the name of a session setting that belongs to this installation. Private.';
+
 -- _find_queue: the current version of a queue, by name.
 --
 -- Locks:  none.
@@ -604,14 +619,50 @@ $$;
 comment on function _timeline is
   'How often this server took over from another, or was recovered. Private.';
 
--- _enter_timeline: notes on which timeline the server is, before a session first makes or claims a
--- job. After a failover it moves the ids of jobs on, so that none of a lost job is given again.
+-- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
--- Locks:  an advisory lock until the transaction ends, by the first one after a failover; others
---         wait until it has moved the ids on, not for its transaction.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  No session outlives a failover, so each asks once, and remembers that in a setting.
---         Sequences do not roll back: the ids stay where they are then.
+create or replace function _epoch_lock_key()
+returns bigint
+language sql
+stable
+return 'timeline'::regclass::bigint << 31;
+
+comment on function _epoch_lock_key is
+  'Returns the key of the advisory lock that protects a change of the epoch. Private.';
+
+-- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
+--
+-- Locks:  none; the caller holds _epoch_lock_key.
+-- Raises: nothing.
+-- Notes:  A rollback does not undo this.
+create or replace function _start_epoch(step bigint, at_least bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids constant regclass := pg_get_serial_sequence('job', 'id')::regclass;
+begin
+  perform setval(ids, nextval(ids) + 1000000);
+  return setval('epoch', greatest(coalesce(pg_sequence_last_value('epoch'), 0) + step, at_least));
+end
+$$;
+
+comment on function _start_epoch is
+  'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';
+
+-- _enter_timeline: starts a new epoch if the server's WAL timeline has changed.
+--
+-- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
+--         Other sessions wait for the new epoch, not for that transaction.
+-- Raises: nothing.
+-- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
+--         or claims. The epoch rises by one for each timeline that has passed, because each of them
+--         may have used an epoch that this server never received. A lower timeline means that
+--         pg_upgrade or a restore has restarted the count.
 create or replace function _enter_timeline()
 returns void
 language plpgsql
@@ -620,24 +671,29 @@ set search_path from current
 as $$
 declare
   here constant bigint := _timeline();
-  ids constant regclass := pg_get_serial_sequence('job', 'id')::regclass;
+  previous bigint;
 begin
   while pg_sequence_last_value('timeline') is distinct from here loop
-    if not pg_try_advisory_xact_lock('timeline'::regclass::bigint << 31) then
-      perform pg_sleep(0.001);
-    elsif pg_sequence_last_value('timeline') <> here then
-      perform setval(ids, nextval(ids) + 1000000), setval('timeline', here);
-    else
+    if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      previous := pg_sequence_last_value('timeline');
+      if previous is null then
+        perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
+      elsif previous <> here then
+        perform _start_epoch(
+          step => case when here > previous then here - previous else here + 1 end,
+          at_least => here);
+      end if;
       perform setval('timeline', here);
+    else
+      perform pg_sleep(0.001);
     end if;
   end loop;
-  perform set_config('pgq_sql.timeline', here::text, false);
+  perform set_config(_setting_name('timeline'), here::text, false);
 end
 $$;
 
 comment on function _enter_timeline is
-  'Notes the timeline of the server; if there was a failover, moves the ids of jobs on by 1000000. '
-  'Private.';
+  'Starts a new epoch if the server''s WAL timeline has changed. Private.';
 
 -- _announce: makes this transaction known as a producer of a lane, and answers a clock reading that
 -- is a safe run_at there.
@@ -662,14 +718,14 @@ set search_path from current
 as $$
 declare
   lane_key constant bigint := _lane_key(lane_id);
-  known constant text := current_setting('pgq_sql.lanes', true);
+  known constant text := current_setting(_setting_name('lanes'), true);
   clock timestamptz := _now();
   slot timestamptz;
 begin
   if known like '%,' || lane_key || ',%' then
     return clock;
   end if;
-  if coalesce(current_setting('pgq_sql.timeline', true), '') = '' then
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _enter_timeline();
   end if;
   loop
@@ -677,7 +733,7 @@ begin
     perform
       pg_advisory_xact_lock_shared(lane_key),
       pg_advisory_xact_lock_shared(_slot_key(lane_id, slot)),
-      set_config('pgq_sql.lanes', concat(known, ',', lane_key, ','), true);
+      set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
     clock := _now();
     exit when _slot(clock) = slot;
   end loop;
@@ -973,7 +1029,7 @@ create or replace function _unmarked()
 returns bigint[]
 language sql
 stable
-return string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
 
 comment on function _unmarked is 'Jobs that this transaction is to mark at its commit. Private.';
 
@@ -2162,84 +2218,11 @@ $$;
 comment on function _bury is
   'Moves locked jobs to dead_job or into a dead letter queue; answers how many. Private.';
 
--- _done_day: the name of the partition of done_job for the day (UTC) of an instant.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _done_day(instant timestamptz)
-returns text
-language sql
-stable
-return 'done_job_' || to_char(instant at time zone 'UTC', 'YYYYMMDD');
-
-comment on function _done_day is 'Name of the partition of done_job for an instant. Private.';
-
--- _has_done_day: whether done_job has the partition for an instant. A temporary table of that name
--- is none.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _has_done_day(instant timestamptz)
-returns boolean
-language sql
-stable
-return to_regclass(
-  concat_ws('.', quote_ident(current_schema()), _done_day(instant))) is not null;
-
-comment on function _has_done_day is
-  'Whether the partition of done_job for an instant is there. Private.';
-
--- _add_done_day: makes the partition of done_job for a day (UTC), unless it is there.
---
--- Locks:  done_job against others who make one, until the transaction ends; not against anybody who
---         reads or writes history.
--- Raises: 55006 from PostgreSQL, if a query of the same session is reading done_job meanwhile.
--- Notes:  Made as a table of its own and then attached: `create table ... partition of` would lock
---         out all readers and writers. Sweeps make tomorrow's in time (_make_days), so that no ack
---         need do it. The bounds are written as text, which other date styles read back wrongly.
-create or replace function _add_done_day(instant timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set datestyle = 'ISO'
-as $$
-declare
-  opens constant timestamptz := date_trunc('day', instant, 'UTC');
-  part constant text := _done_day(instant);
-  grantee oid;
-begin
-  if _has_done_day(instant) or not isfinite(instant) then
-    return;
-  end if;
-  lock table done_job in share update exclusive mode;
-  if _has_done_day(instant) then
-    return;
-  end if;
-  execute format('create table %I (like done_job including all)', part);
-  -- What default privileges gave, only grant_access may give.
-  for grantee in
-    select distinct g.grantee
-    from pg_class c
-    cross join lateral aclexplode(c.relacl) g
-    where c.oid = part::regclass and g.grantee <> c.relowner
-  loop
-    execute format('revoke all on %I from %s', part,
-      case grantee when 0 then 'public' else grantee::regrole::text end);
-  end loop;
-  execute format('alter table done_job attach partition %I for values from (%L) to (%L)',
-    part, opens, opens + interval '24 hours');
-end
-$$;
-
-comment on function _add_done_day is
-  'Makes the partition of done_job that an instant belongs to, unless it is there. Private.';
-
 -- _keep: what is left to do when jobs are finished that keep history, hold a dedup key, or have
 -- others wait for them: their rows go to done_job, their loose ends are tied up.
 --
--- Locks:  as _tie_up and _unlink; for the first job of a day as _add_done_day.
--- Raises: as _add_done_day.
+-- Locks:  as _tie_up and _unlink.
+-- Raises: nothing.
 -- Notes:  Takes rows that the caller's statement has deleted already, so no job is locked twice.
 --         results are found by the place of the id in ids, which must ascend. A cancelled job may
 --         have been named by a producer who is still open, and is not marked then (_report).
@@ -2260,7 +2243,6 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  day timestamptz;
   ends loose_end[];
   linked boolean;
   gone bigint[];
@@ -2281,12 +2263,6 @@ begin
     perform _tie_up(ends, undone => outcome = 'cancelled');
   end if;
 
-  for day in
-    select distinct date_trunc('day', clock + e.keep_done, 'UTC')
-    from unnest(ended) e where e.keep_done is not null
-  loop
-    perform _add_done_day(day);
-  end loop;
   insert into done_job (
     id, queue_id, priority, outcome, run_at, enqueued_at, settings, token, attempt, max_attempts,
     worker, expires_at, redrives, dedup_key, group_key, parent_id, headers, payload, progress,
@@ -2972,9 +2948,6 @@ begin
   perform _forget(ids);
   purged := purged + _sweep_keys(queue_id, n, whole);
 
-  if target.current and target.keep_done is not null then
-    perform _make_days(queue_id);
-  end if;
   if whole and target.current and exists (
     select from lane l
     where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered)
@@ -3052,7 +3025,8 @@ comment on function _stands_still is
 --
 -- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
 --         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing.
+-- Raises: nothing. A step that fails, or waits 250 ms for a lock, is rolled back and the claim goes
+--         on. The session gets a warning, at most once a second; sweep raises the error itself.
 -- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
 --         they are in the way: they would hide leases that ran out. So a job whose claimant died
 --         comes back with the first claim after its lease, however long nobody has claimed. Each
@@ -3070,6 +3044,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set lock_timeout = '250 ms'
 as $$
 declare
   clock constant timestamptz := _now();
@@ -3077,15 +3052,20 @@ declare
   until constant double precision := date_part('epoch', clock) + 0.05;
   tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
   target queue;
+  failure text;
 begin
-  if coalesce(current_setting('pgq_sql.timeline', true), '') = '' then
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _enter_timeline();
   end if;
   perform set_config(tended, until::text, false);
   if current_setting('transaction_isolation') <> 'read committed' then
     return;
   end if;
-  perform _advance_marks(queue_id);
+  begin
+    perform _advance_marks(queue_id);
+  exception when others then
+    failure := sqlerrm;
+  end;
   if (floor(before) <> floor(until) or _expired_until(1) < until - 5 or exists (
       select
       from lane l
@@ -3099,13 +3079,25 @@ begin
     and pg_try_advisory_xact_lock(
       hashfloat8extended(floor(until), queue_id # ('mark'::regclass::bigint << 31)))
   then
-    if _stands_still(queue_id, clock) then
-      select * into target from queue q where q.id = _keep_house.queue_id and q.current;
-      perform _line_up(target, 100);
-    end if;
-    perform _sweep_queue(queue_id, 1000);
-    perform _fire_schedules(100, queue_id);
+    begin
+      if _stands_still(queue_id, clock) then
+        select * into target from queue q where q.id = _keep_house.queue_id and q.current;
+        perform _line_up(target, 100);
+      end if;
+      perform _sweep_queue(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+    end;
+    begin
+      perform _fire_schedules(100, queue_id);
+    exception when others then
+      failure := sqlerrm;
+    end;
     perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
+  end if;
+  if failure is not null and floor(before) <> floor(until) then
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
 end
 $$;
@@ -3398,7 +3390,7 @@ comment on function _change_queues is 'Locks table queue against other changes. 
 
 -- create_queue: makes a queue, unless one of that name is there already.
 --
--- Locks:  as _change_queues, if there is none; with keep_done as _add_done_day.
+-- Locks:  as _change_queues, if there is none.
 -- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
 --         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
 -- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
@@ -3436,6 +3428,7 @@ as $$
 declare
   made queue;
 begin
+  perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_options(options);
   made := _settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
@@ -3463,9 +3456,6 @@ begin
     return false;
   end if;
   insert into lane (id) values ((made.id << 16) + 32768);
-  if made.keep_done is not null then
-    perform _add_done_day(made.created_at + made.keep_done);
-  end if;
   return true;
 end
 $$;
@@ -3481,7 +3471,7 @@ comment on function create_queue is
 
 -- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
 --
--- Locks:  as _change_queues; with keep_done as _add_done_day.
+-- Locks:  as _change_queues.
 -- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
 --         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
 --         the transaction is not READ COMMITTED.
@@ -3523,6 +3513,7 @@ declare
   before queue;
   made queue;
 begin
+  perform _check_caller('alter_queue');
   perform _change_queues(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_options(options);
@@ -3547,9 +3538,6 @@ begin
     -- What is left over is for the housekeeping of claims.
     perform _seek_places(made);
     perform _pick_up(made.id, 1000);
-  end if;
-  if made.keep_done is not null then
-    perform _add_done_day(made.created_at + made.keep_done);
   end if;
   return true;
 end
@@ -3577,6 +3565,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('pause_queue');
   perform _change_queues();
   target := _find_queue(queue);
   update queue q set paused = true where q.version = target.version and not q.paused;
@@ -3602,6 +3591,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('resume_queue');
   perform _change_queues();
   target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
@@ -3680,6 +3670,7 @@ security definer
 set search_path from current
 as $$
 begin
+  perform _check_caller('purge_queue');
   return _remove_jobs((_find_queue(queue)).id, running => false);
 end
 $$;
@@ -3713,6 +3704,7 @@ declare
   other text;
   dropped bigint := 0::bigint;
 begin
+  perform _check_caller('drop_queue');
   if force is null then
     raise exception 'force must not be null' using errcode = '22023';
   end if;
@@ -4365,7 +4357,7 @@ begin
   if job_id = any (before) then
     return false;
   end if;
-  perform set_config('pgq_sql.links', array_to_string(before || job_id, ','), true);
+  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
   return true;
 end
 $$;
@@ -4665,7 +4657,7 @@ begin
       where q.name = enqueue.queue collate "C"
         and q.current
         and q.policy = 'standard'
-        and current_setting('pgq_sql.timeline', true) <> ''
+        and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
         and pg_try_advisory_xact_lock_shared(_lane_key((q.id << 16) + 32768))
         and pg_try_advisory_xact_lock_shared(
@@ -5289,6 +5281,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('subscribe');
   perform _check_pattern(pattern);
   perform _change_queues();
   target := _find_queue(queue);
@@ -5321,6 +5314,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('unsubscribe');
   perform _check_pattern(pattern);
   perform _change_queues();
   target := _find_queue(queue);
@@ -6035,6 +6029,7 @@ declare
   before schedule;
   made schedule;
 begin
+  perform _check_caller('schedule');
   perform _check_schedule(name, misfire, misfire_window, overlap);
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
@@ -6166,6 +6161,7 @@ as $$
 declare
   target constant schedule := _find_schedule(name);
 begin
+  perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
   where s.name = target.name and not s.paused;
@@ -6193,6 +6189,7 @@ declare
   target constant schedule := _find_schedule(name);
   tick timestamptz;
 begin
+  perform _check_caller('resume_schedule');
   if not target.paused then
     return false;
   end if;
@@ -6219,6 +6216,7 @@ security definer
 set search_path from current
 as $$
 begin
+  perform _check_caller('unschedule');
   if name is null then
     raise exception 'name must not be null' using errcode = '22023';
   end if;
@@ -7043,7 +7041,7 @@ begin
   return query
   with claimed as (
     update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('timeline')) << 32) + 1,
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
       turn = case when j.group_key is not null then 1 else j.turn end,
       worker = _claim_in_order.worker,
@@ -7307,7 +7305,7 @@ begin
   return query
   with claimed as (
     update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('timeline')) << 32) + 1,
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
       worker = claim.worker,
       lease_until = clock + coalesce(
@@ -7483,7 +7481,7 @@ declare
   fences bigint[] := tokens;
   words jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
-  linking constant text := nullif(current_setting('pgq_sql.links', true), '');
+  linking constant text := nullif(current_setting(_setting_name('links'), true), '');
   done bigint[];
   done_tokens bigint[];
   ended job[];
@@ -7609,7 +7607,7 @@ begin
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
     when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
+      nullif(current_setting(_setting_name('links'), true), '')) > 0 then array[j]
     end
   into parent, ended;
   if found then
@@ -8470,6 +8468,7 @@ as $$
 declare
   cancelled bigint;
 begin
+  perform _check_caller('cancel');
   if cascade is null then
     raise exception 'cascade must not be null' using errcode = '22023';
   end if;
@@ -8511,6 +8510,7 @@ as $$
 declare
   root bigint;
 begin
+  perform _check_caller('cancel_tree');
   if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
@@ -8547,6 +8547,7 @@ declare
   stamp timestamptz;
   state text := _state(job_id);
 begin
+  perform _check_caller('promote');
   while state = 'scheduled' loop
     lane := (select j.lane_id from job j where j.id = promote.job_id);
     stamp := _announce(lane);
@@ -8595,6 +8596,7 @@ declare
   state text;
   ends loose_end[];
 begin
+  perform _check_caller('suspend');
   loop
     update job j
     set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
@@ -8644,6 +8646,7 @@ declare
   stamp timestamptz;
   state text := _state(job_id);
 begin
+  perform _check_caller('resume');
   while state = 'suspended' loop
     lane := (select j.lane_id from job j where j.id = resume.job_id);
     stamp := _announce(lane);
@@ -8695,6 +8698,7 @@ as $$
 declare
   children bigint[];
 begin
+  perform _check_caller('pause_children');
   if pause_children.job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
@@ -8735,6 +8739,7 @@ as $$
 declare
   children bigint[];
 begin
+  perform _check_caller('resume_children');
   if resume_children.job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
@@ -8776,6 +8781,7 @@ declare
   linked boolean;
   stamp timestamptz;
 begin
+  perform _check_caller('reprioritize');
   if priority is null or priority not between -32768 and 32767 then
     raise exception 'priority is out of range'
       using errcode = '22023',
@@ -9062,6 +9068,7 @@ declare
   linked boolean;
   stamp timestamptz := _now();
 begin
+  perform _check_caller('redrive');
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
@@ -9253,6 +9260,7 @@ declare
   headers jsonb;
   linked boolean;
 begin
+  perform _check_caller('redrive_queue');
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
@@ -9336,6 +9344,7 @@ declare
   ids constant bigint[] := _dead_ids(dead_ids, queue, n);
   ends loose_end[];
 begin
+  perform _check_caller('discard_dead');
   with removed as (
     delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
   )
@@ -9374,6 +9383,7 @@ declare
   target constant queue := _find_queue(queue);
   unblocked bigint;
 begin
+  perform _check_caller('unblock_group');
   if group_key is null then
     raise exception 'group_key must not be null' using errcode = '22023';
   end if;
@@ -9424,85 +9434,139 @@ comment on function blocked_groups is
   'Dead jobs that block their group (dead_group ''block''): (queue, group_key, job_id, error, '
   'dead_at), by queue and group. unblock_group, redrive or discard_dead lets the group go on.';
 
--- _make_days: makes the days of done_job that the next jobs of a queue (null: of all) will need, so
--- that no ack has to make one.
+-- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
+-- null if it is empty.
 --
--- Locks:  as _add_done_day, only if it is to be had at once.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  Somebody else may be making a day, or this very session may be reading history: then the
---         next call does it.
-create or replace function _make_days(queue_id bigint default null)
-returns void
+-- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
+create or replace function _expiry_days(part regclass)
+returns daterange
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  clock constant timestamptz := _now();
-  day timestamptz;
+  first_day date;
+  last_day date;
 begin
-  for day in
-    select distinct clock + q.keep_done + e.early
-    from queue q
-    cross join (values (interval '0'), (interval '24 hours')) e (early)
-    where q.current
-      and q.id = coalesce(_make_days.queue_id, q.id)
-      and isfinite(clock + q.keep_done)
-      and not _has_done_day(clock + q.keep_done + e.early)
-  loop
-    lock table done_job in share update exclusive mode nowait;
-    perform _add_done_day(day);
-  end loop;
-exception when lock_not_available or object_in_use then
-  null;
+  execute format(
+    'select min((keep_until at time zone ''UTC'')::date), '
+    'max((keep_until at time zone ''UTC'')::date) from %s', part)
+  into first_day, last_day;
+  return case when first_day is not null then daterange(first_day, last_day, '[]') end;
 end
 $$;
 
-comment on function _make_days is
-  'Makes the partitions of done_job for today''s and tomorrow''s finished jobs. Private.';
+comment on function _expiry_days is
+  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
+  'is empty. Private.';
 
--- _sweep_history: drops the days of done_job that are over, and makes the next ones.
+-- _delete_history: deletes up to 100,000 rows that expired before today from a history partition,
+-- and returns the number of days that they belonged to.
 --
--- Locks:  done_job, against readers and writers, until the transaction ends; for new days as
---         _add_done_day; both only if it is to be had at once.
+-- Locks:  the deleted rows.
 -- Raises: nothing.
--- Notes:  Only sweep does this, which nobody calls in a long transaction: the lock would keep acks
---         waiting that have history to write.
-create or replace function _sweep_history()
+-- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
+--         that was used again before a sweep truncated it.
+create or replace function _delete_history(part regclass, today date)
 returns bigint
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  clock constant timestamptz := _now();
-  part name;
-  dropped bigint := 0::bigint;
+  days bigint;
 begin
-  perform _make_days();
-  for part in
-    select c.relname
+  execute format($sql$
+    with deleted as (
+      delete from %1$s
+      where ctid = any (array(
+        select ctid from %1$s
+        where (keep_until at time zone 'UTC')::date < $1
+        order by (keep_until at time zone 'UTC')::date
+        limit 100000))
+      returning keep_until
+    )
+    select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
+  into days using today;
+  return days;
+end
+$$;
+
+comment on function _delete_history is
+  'Deletes up to 100,000 rows that expired before today from a history partition, and returns the '
+  'number of days that they belonged to. Private.';
+
+-- _sweep_history: removes history that expired before today (UTC), and returns the number of days
+-- removed.
+--
+-- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
+--         cannot be locked within 20 ms is left for the next call.
+-- Raises: nothing.
+-- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
+--         this: a claim may be part of a long transaction.
+create or replace function _sweep_history()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := array(
+    select c.oid::regclass
     from pg_inherits i
     join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job'::regclass
-      and c.relname ~ '^done_job_[0-9]{8,}$'
-      and c.relname < _done_day(clock)
-    order by c.relname
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(today, 'YYYYMMDD'));
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
   loop
     begin
-      lock table done_job in access exclusive mode nowait;
-      execute format('drop table %I', part);
-      dropped := dropped + 1;
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_history(part, today);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
+      -- new rows.
+      continue when pg_partition_root(part) is not null
+        and (upper(_expiry_days(part)) <= today) is not true;
+      execute format('truncate %s', part);
+      removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
     end;
   end loop;
-  return dropped;
+  return removed;
 end
 $$;
 
 comment on function _sweep_history is
-  'Drops days of history that are over, makes the next ones; answers how many went. Private.';
+  'Removes history that expired before today (UTC), and returns the number of days removed. '
+  'Private.';
 
 -- _bury_orphans: ends jobs whose queue was dropped while their producer was still open.
 --
@@ -9703,6 +9767,42 @@ comment on function sweep is
   'window), stranded (waited for nobody, let go, or lived on though their parent was dead, dead), '
   'dropped (jobs of a dropped queue, dead), fired (jobs made by schedules), history (days of done '
   'jobs past keep_done). Later versions may add tasks. Errors: 22023, 25001.';
+
+-- raise_epoch: makes all later tokens differ from those issued before a restore.
+--
+-- Locks:  _epoch_lock_key until the transaction ends.
+-- Raises: 22023 if at_least is out of range.
+-- Notes:  A restored database does not know which epochs were used after its backup. The clock
+--         supplies a lower bound that a restore cannot reset. The limit on at_least keeps tokens
+--         below 2^53, which JSON parsers read exactly.
+create or replace function raise_epoch(at_least bigint default null)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  hours constant bigint :=
+    floor(extract(epoch from _now() - timestamptz '2026-01-01 00:00+00') / 3600)::bigint;
+begin
+  perform _check_caller('raise_epoch');
+  if at_least not between 0 and 2000000 then
+    raise exception 'at_least is % but must be between 0 and 2000000', at_least
+      using errcode = '22023';
+  end if;
+  perform _enter_timeline();
+  perform pg_advisory_xact_lock(_epoch_lock_key());
+  return _start_epoch(step => 1, at_least => greatest(at_least, hours));
+end
+$$;
+
+comment on function raise_epoch is
+  'Raises the epoch, the high 32 bits of new tokens, and skips a million job ids. Call it after a '
+  'restore or failover that does not change the WAL timeline, before workers connect. Returns the '
+  'new epoch: the greatest of the old epoch plus one, the hours since the start of 2026, and '
+  'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
+  '22023.';
 
 -- schema_version: the release this schema is at.
 --
@@ -10069,7 +10169,7 @@ select
   d.progress,
   d.headers,
   d.payload
-from done_job d
+from (table done_job union all table done_job_legacy) d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
@@ -10304,7 +10404,7 @@ comment on function get_job is
 --         first. A filter that few jobs meet reads many rows to fill a page.
 --         The ids come first, from the three tables in id order, then their jobs: ordering the view
 --         itself sorted every job after `after` for each page. Before PostgreSQL 17 each id is
---         looked up in each day of history: hence the small step where a filter leaves a page
+--         looked up in each history partition: hence the small step where a filter leaves a page
 --         unfilled.
 create or replace function list_jobs(
   queue text default null,
@@ -10350,7 +10450,7 @@ begin
           where d.id > place and coalesce(state, 'dead') = 'dead'
           order by d.id limit step)
         union all
-        (select d.id from done_job d
+        (select d.id from (table done_job union all table done_job_legacy) d
           where d.id > place and coalesce(state, 'done') in ('done', 'cancelled')
           order by d.id limit step)
       ) u
@@ -10506,7 +10606,7 @@ begin
   if target.keep_done is not null then
     select count(*) into told.done_last_minute
     from (
-      select from done_job d
+      select from (table done_job union all table done_job_legacy) d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;
@@ -10593,31 +10693,6 @@ $$;
 comment on function child_counts is
   'How many children the given jobs have: one row for each that has any, (job_id, total, '
   'unfinished, suspended, dead); suspended ones are unfinished too. Errors: 22023.';
-
--- _routines: the functions as they are now: signature, and a hash of body and attributes.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
---         of those only the attributes count.
-create or replace function _routines()
-returns setof routine
-language plpgsql
-stable
-set search_path from current
-set quote_all_identifiers = off
-as $$
-begin
-  return query
-  select p.oid::regprocedure::text,
-    md5(concat_ws('|', p.prosrc, p.prosecdef, p.provolatile, p.proconfig))
-  from pg_proc p
-  where p.pronamespace = (
-    select c.relnamespace from pg_class c where c.oid = 'routine'::regclass);
-end
-$$;
-
-comment on function _routines is 'The functions as they are now, hashed. Private.';
 
 -- doctor: what is wrong with the queues, or about to be, and what to do.
 --
@@ -10746,12 +10821,14 @@ begin
 
   return query
   select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when i.signature is null then 'new since the release was installed'
-      when r.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
     'Find out who changed it and why; then downgrade one release and upgrade again, or restore it.'
   from _routines() i
   full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash;
+  where i.hash is distinct from r.hash and exists (select from routine);
+
+  return query select * from _installation_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
@@ -10764,8 +10841,8 @@ $$;
 comment on function doctor is
   'Findings about the queues, one row each, none if all is well: (severity error, warning or '
   'info; finding, subject, detail, hint what to do): long transactions, open producers, leases '
-  'that nobody sweeps, backlogs, dead rows, functions that were changed, autovacuum off. Later '
-  'versions may add findings.';
+  'that nobody sweeps, backlogs, dead rows, functions that were changed or are open to PUBLIC, '
+  'missing privileges or installation records, autovacuum off. Later versions may add findings.';
 
 -- _capabilities: who may call what: the one place that says so.
 --
@@ -10811,6 +10888,7 @@ as $$
       ('wait_end', 'function', '{worker}'),
       ('next_run_at', 'function', '{worker,observer,admin}'),
       ('sweep', 'function', '{worker,admin}'),
+      ('raise_epoch', 'function', '{admin}'),
       ('create_queue', 'function', '{admin}'),
       ('alter_queue', 'function', '{admin}'),
       ('pause_queue', 'function', '{admin}'),
@@ -10859,16 +10937,250 @@ $$;
 comment on function _capabilities is
   'Which capability may use which function or view, one row each: the access matrix. Private.';
 
--- _apply_grants: makes the privileges in this schema what access_grant and _capabilities say, and
--- nothing more. Each upgrade ends with it (_finish_release).
+-- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
--- Locks:  access_grant against other writers; catalog rows.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  A replaced function keeps its old privileges, a new one is open to PUBLIC, and default
---         privileges may have opened it to others: so everything is first taken back from everyone
---         but the owner, and from those they passed it on to. Roles that no longer exist are
---         forgotten. Dynamic, because GRANT takes no parameters; the names come from the catalog
---         and are quoted.
+create or replace function _role_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+as $$
+  select r.oid, a.capability
+  from access_grant a
+  join pg_roles r on r.oid = to_regrole(a.role)
+  where a.role_oid = r.oid or a.table_oid is distinct from a.tableoid
+$$;
+
+comment on function _role_capabilities is
+  'Returns the rows of access_grant whose role still exists. Private.';
+
+-- _capability_privileges: returns the privileges that each capability consists of, with objects
+-- written as in _granted_privileges.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _capability_privileges()
+returns table (capability text, name text, object text, privilege text)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+as $$
+  select c.capability, c.name, format('function %s', p.oid::regprocedure), 'EXECUTE'
+  from _capabilities() c
+  join pg_proc p on p.oid = to_regproc(quote_ident(c.name))
+  where c.kind = 'function'
+  union all
+  select c.capability, c.name, format('table %I', c.name), 'SELECT'
+  from _capabilities() c
+  where c.kind = 'view'
+  union all
+  select distinct c.capability, '', format('schema %I', current_schema()), 'USAGE'
+  from _capabilities() c
+$$;
+
+comment on function _capability_privileges is
+  'Returns the privileges that each capability consists of, with objects written as in '
+  '_granted_privileges. Private.';
+
+-- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
+--         that a DBA may grant directly. EXECUTE for PUBLIC is never one of them, because
+--         PostgreSQL grants it by default.
+create or replace function _granted_privileges()
+returns table (grantee oid, object text, privilege text, reads boolean)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+  select x.grantee, o.object, x.privilege_type,
+    x.privilege_type = o.read_privilege and not (x.grantee = 0 and x.privilege_type = 'EXECUTE')
+  from pg_namespace n
+  cross join lateral (
+    select format('function %s', p.oid::regprocedure), p.proowner,
+      coalesce(p.proacl, acldefault('f', p.proowner)),
+      case when p.proname in (select c.name from _capabilities() c where c.capability = 'observer')
+        then 'EXECUTE' else '' end
+    from pg_proc p where p.pronamespace = n.oid
+    union all
+    select format('%s %I', case c.relkind when 'S' then 'sequence' else 'table' end, c.relname),
+      c.relowner, c.relacl, 'SELECT'
+    from pg_class c where c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v', 'S')
+    union all
+    select format('schema %I', n.nspname), n.nspowner, n.nspacl, 'USAGE'
+  ) o (object, owner, acl, read_privilege)
+  cross join lateral aclexplode(o.acl) x
+  where n.nspname = current_schema() and x.grantee <> o.owner
+$$;
+
+comment on function _granted_privileges is
+  'Returns the privileges that roles other than the owner hold in this schema. Private.';
+
+-- _required_privileges: returns the privileges that the recorded capabilities call for.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  After a restore without owners, the new owner may have a recorded capability. It needs no
+--         grant.
+create or replace function _required_privileges()
+returns table (grantee oid, object text, privilege text)
+language sql
+stable
+set search_path from current
+as $$
+  select distinct r.grantee, p.object, p.privilege
+  from _role_capabilities() r
+  join _capability_privileges() p on p.capability = r.capability
+  where r.grantee <> (select n.nspowner from pg_namespace n where n.nspname = current_schema())
+$$;
+
+comment on function _required_privileges is
+  'Returns the privileges that the recorded capabilities call for. Private.';
+
+-- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
+--
+-- Locks:  access_grant against other writers.
+-- Raises: nothing.
+-- Notes:  Deletes the rows of dropped roles. Records a capability for a role that has no row but
+--         holds all of its privileges: the role was renamed, or the table was truncated or restored
+--         without data.
+create or replace function _sync_access_grants()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+begin
+  lock table access_grant in share row exclusive mode;
+  delete from access_grant a
+  where not exists (
+    select from _role_capabilities() r
+    where r.grantee = to_regrole(a.role) and r.capability = a.capability);
+
+  with granted as materialized (
+    select g.grantee, array_agg(g.privilege || g.object) as privileges
+    from _granted_privileges() g
+    where g.grantee <> 0 and g.grantee not in (select r.grantee from _role_capabilities() r)
+    group by g.grantee
+    -- A privilege on a private function comes from GRANT ON ALL FUNCTIONS, not from grant_access.
+    having not bool_or(g.object = 'function _apply_grants()')
+  ),
+  held as (
+    select g.grantee, p.capability
+    from granted g
+    cross join _capability_privileges() p
+    -- During an upgrade, no role has the functions that were added after release 0001 yet.
+    where p.capability <> 'owner' and p.name not in ('min_client_version', 'raise_epoch')
+    group by g.grantee, p.capability
+    having bool_and(p.privilege || p.object = any (g.privileges))
+  )
+  insert into access_grant (role, capability)
+  select h.grantee::regrole::text, h.capability
+  from held h
+  where h.capability <> 'observer' or (h.grantee, 'admin') not in (table held);
+
+  update access_grant a
+  set role_oid = to_regrole(a.role), table_oid = a.tableoid
+  where a.table_oid is distinct from a.tableoid;
+end
+$$;
+
+comment on function _sync_access_grants is
+  'Brings access_grant up to date with the roles and privileges in the catalog. Private.';
+
+-- _revoke_reads: revokes the read privileges that a role held only through a capability.
+--
+-- Locks:  as _apply_grants.
+-- Raises: nothing.
+-- Notes:  PostgreSQL does not record that a privilege was granted twice. A role that can read table
+--         job is taken to have GRANT SELECT ON ALL TABLES, and keeps the views. A role keeps USAGE
+--         on the schema while it holds any other privilege in it.
+create or replace function _revoke_reads(role regrole, capability text, prior_grants text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  reads_tables constant boolean := exists (
+    select from _granted_privileges() g where g.grantee = role and g.object = 'table job');
+  unused record;
+begin
+  for unused in
+    select p.object, p.privilege
+    from _capability_privileges() p
+    where p.capability = _revoke_reads.capability
+      and p.object <> all (prior_grants)
+      and p.object not in (select r.object from _required_privileges() r where r.grantee = role)
+      and not (reads_tables and p.privilege = 'SELECT')
+    order by p.privilege = 'USAGE'
+  loop
+    continue when unused.privilege = 'USAGE' and exists (
+      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
+    execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
+  end loop;
+end
+$$;
+
+comment on function _revoke_reads is
+  'Revokes the read privileges that a role held only through a capability. Private.';
+
+-- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
+--
+-- Locks:  none.
+-- Raises: 42501.
+-- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
+--         already checked the caller, which may be an application's own SECURITY DEFINER function.
+--         current_user is the owner here.
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
+          'migrate as the owner of the schema.';
+  end if;
+end
+$$;
+
+comment on function _check_caller is
+  'Rejects a caller that can execute a function only because it is open to PUBLIC. Private.';
+
+-- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
+-- except read privileges.
+--
+-- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
+-- Raises: nothing.
+-- Notes:  A new function is open to PUBLIC, and default privileges may open it to other roles. Read
+--         privileges stay because backups and monitoring depend on them. GRANT takes no parameters;
+--         the names come from the catalog and are quoted.
 create or replace function _apply_grants()
 returns void
 language plpgsql
@@ -10876,40 +11188,26 @@ volatile
 set search_path from current
 as $$
 declare
-  here constant oid := (select n.oid from pg_namespace n where n.nspname = current_schema());
   statement text;
 begin
-  lock table access_grant in share row exclusive mode;
-  delete from access_grant a where not exists (select from pg_roles r where r.oid = a.role);
-
   for statement in
-    select format('revoke all on %s from %s cascade', o.name,
-      case g.grantee when 0 then 'public' else g.grantee::regrole::text end) as statement
+    select format('revoke %s on %s from %s cascade', x.privilege, x.object,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
-      select format('function %s', p.oid::regprocedure) as name, p.proowner as owner,
-        coalesce(p.proacl, acldefault('f', p.proowner)) as acl
-      from pg_proc p where p.pronamespace = here
-      union all
-      select format('%s %s',
-          case c.relkind when 'S' then 'sequence' else 'table' end, c.oid::regclass),
-        c.relowner, c.relacl
-      from pg_class c where c.relnamespace = here and c.relkind in ('r', 'p', 'v', 'S')
-      union all
-      select format('schema %I', n.nspname), n.nspowner, n.nspacl
-      from pg_namespace n where n.oid = here
-    ) o
-    cross join lateral (select distinct x.grantee from aclexplode(o.acl) x) g
-    where g.grantee <> o.owner
-    union all
-    select distinct
-      case c.kind when 'view' then format('grant select on %I to %s', c.name, a.role)
-        else format('grant execute on function %I to %s', c.name, a.role) end
-    from access_grant a
-    join _capabilities() c on c.capability = a.capability
-    union all
-    select distinct format('grant usage on schema %I to %s', current_schema(), a.role)
-    from access_grant a
-    order by 1 desc  -- revoke, then grant
+      select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+      except
+      select * from _required_privileges()
+    ) x
+  loop
+    execute statement;
+  end loop;
+  for statement in
+    select format('grant %s on %s to %s', x.privilege, x.object, x.grantee::regrole)
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from _granted_privileges() g
+    ) x
   loop
     execute statement;
   end loop;
@@ -10917,8 +11215,8 @@ end
 $$;
 
 comment on function _apply_grants is
-  'Makes the privileges in this schema what access_grant and _capabilities say. Private; '
-  '_finish_release calls it.';
+  'Grants what the recorded capabilities call for, and revokes all other privileges except read '
+  'privileges. Private.';
 
 -- _check_access: refuses a capability or role that is not there.
 --
@@ -10968,13 +11266,23 @@ language plpgsql
 volatile
 security definer
 set search_path from current
+set quote_all_identifiers = off
+set jit = off
 as $$
 begin
+  perform _check_caller('grant_access');
   perform _need_read_committed('grant_access');
   perform _check_access(role, capability);
-  lock table access_grant in share row exclusive mode;
-  insert into access_grant (role, capability)
-  select r.oid, grant_access.capability from pg_roles r where r.rolname = grant_access.role
+  perform _sync_access_grants();
+  insert into access_grant (role, capability, role_oid, table_oid, prior_grants)
+  select quote_ident(r.rolname), grant_access.capability, r.oid, 'access_grant'::regclass, array(
+    select g.object from _granted_privileges() g where g.grantee = r.oid and g.reads
+    except
+    select p.object from _required_privileges() p where p.grantee = r.oid
+    union
+    select unnest(a.prior_grants) from access_grant a where a.role_oid = r.oid)
+  from pg_roles r
+  where r.rolname = grant_access.role
   on conflict do nothing;
   perform _apply_grants();
 end
@@ -10990,8 +11298,8 @@ comment on function grant_access is
 -- Locks:  as _apply_grants.
 -- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
 --         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  With its last capability the role also loses the use of the schema, and can be dropped.
---         Only the owner may call this.
+-- Notes:  Read privileges from a plain GRANT stay. A role without any can be dropped once it has
+--         lost its last capability. Only the owner may call this.
 create or replace function revoke_access(role name, capability text)
 returns void
 language plpgsql
@@ -10999,16 +11307,21 @@ volatile
 security definer
 set search_path from current
 as $$
+declare
+  revoked access_grant;
 begin
+  perform _check_caller('revoke_access');
   perform _need_read_committed('revoke_access');
   perform _check_access(role, capability);
-  lock table access_grant in share row exclusive mode;
+  perform _sync_access_grants();
   delete from access_grant a
-  using pg_roles r
-  where r.rolname = revoke_access.role
-    and a.role = r.oid
-    and a.capability = revoke_access.capability;
+  where a.role_oid = to_regrole(quote_ident(revoke_access.role))
+    and a.capability = revoke_access.capability
+  returning a.* into revoked;
   perform _apply_grants();
+  if revoked.role is not null then
+    perform _revoke_reads(revoked.role_oid, capability, revoked.prior_grants);
+  end if;
 end
 $$;
 
@@ -11016,9 +11329,166 @@ comment on function revoke_access is
   'Takes a capability back from a role; nothing happens if it had it not. Owner only. Errors: '
   '22023, 25001 (not READ COMMITTED).';
 
--- _finish_release: what each installation, upgrade and downgrade ends with.
+-- _routines: the functions as they are now: signature, and a hash of body and attributes.
 --
--- Locks:  as _apply_grants.
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
+--         of those only the attributes count.
+create or replace function _routines()
+returns setof routine
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+as $$
+begin
+  return query
+  select p.oid::regprocedure::text,
+    md5(concat_ws('|', p.prosrc, p.prosecdef, p.provolatile, p.proconfig))
+  from pg_proc p
+  where p.pronamespace = (
+    select c.relnamespace from pg_class c where c.oid = 'routine'::regclass);
+end
+$$;
+
+comment on function _routines is 'The functions as they are now, hashed. Private.';
+
+-- _is_subscriber: returns whether this installation receives its rows by logical replication.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A migration on a subscriber must not insert rows that the publisher will send, or drop
+--         tables that the publisher still writes to. Either would stop the replication.
+create or replace function _is_subscriber()
+returns boolean
+language sql
+stable
+set search_path from current
+as $$
+  select exists (
+    select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass))
+$$;
+
+comment on function _is_subscriber is
+  'Returns whether this installation receives its rows by logical replication. Private.';
+
+-- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _empty_legacy_tables()
+returns setof regclass
+language sql
+volatile
+set search_path from current
+as $$
+  select i.inhrelid::regclass
+  from pg_inherits i
+  where i.inhparent = 'done_job_legacy'::regclass
+    and pg_relation_size(i.inhrelid) = 0
+    and not _is_subscriber()
+$$;
+
+comment on function _empty_legacy_tables is
+  'Returns the history tables of release 0001 that can be dropped. Private.';
+
+-- _drop_legacy_tables: drops the empty history tables of release 0001.
+--
+-- Locks:  those tables. One that is in use is left for the next migration.
+-- Raises: nothing.
+create or replace function _drop_legacy_tables()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  part regclass;
+begin
+  for part in select * from _empty_legacy_tables() loop
+    begin
+      execute format('lock table %s in access exclusive mode nowait', part);
+      execute format('drop table %s', part);
+    exception when lock_not_available or dependent_objects_still_exist then
+      null;
+    end;
+  end loop;
+end
+$$;
+
+comment on function _drop_legacy_tables is
+  'Drops the empty history tables of release 0001. Private.';
+
+-- _installation_findings: returns the findings of doctor that _repair fixes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _installation_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+as $$
+  select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
+  from (
+    select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
+      format('%s functions run as their owner for any role that can use the schema', count(*))
+    from _granted_privileges() g
+    where g.grantee = 0
+      and g.privilege = 'EXECUTE'
+      and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
+    having count(*) > 0
+    union all
+    select 'privileges missing', format('role "%s"', pg_get_userbyid(m.grantee)),
+      format('the role lacks %s privileges of its capabilities', count(*))
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from _granted_privileges() g
+    ) m
+    group by m.grantee
+    union all
+    select 'installation record missing', format('schema "%s"', current_schema()),
+      'table routine is empty, as after TRUNCATE or a schema-only restore'
+    where not exists (select from routine) and not _is_subscriber()
+  ) f (finding, subject, detail)
+$$;
+
+comment on function _installation_findings is
+  'Returns the findings of doctor that _repair fixes. Private.';
+
+-- _repair: restores the privileges and records that a restore or TRUNCATE removed.
+--
+-- Locks:  as _sync_access_grants and _drop_legacy_tables.
+-- Raises: nothing.
+-- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
+--         kept, so that doctor still reports a changed function.
+create or replace function _repair()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _installation_findings()) then
+    perform _sync_access_grants();
+    perform _apply_grants();
+    insert into routine (signature, hash)
+    select r.signature, r.hash from _routines() r
+    where not exists (select from routine) and not _is_subscriber();
+  end if;
+  perform _drop_legacy_tables();
+end
+$$;
+
+comment on function _repair is
+  'Restores the privileges and records that a restore or TRUNCATE removed. Private.';
+
+-- _finish_release: applies the recorded capabilities to the functions of a release, and records
+-- their hashes for doctor.
+--
+-- Locks:  as _sync_access_grants.
 -- Raises: nothing.
 create or replace function _finish_release()
 returns void
@@ -11027,14 +11497,77 @@ volatile
 set search_path from current
 as $$
 begin
+  perform _sync_access_grants();
   perform _apply_grants();
-  delete from routine r;
-  insert into routine (signature, hash) select r.signature, r.hash from _routines() r;
+  if not _is_subscriber() then
+    delete from routine r;
+    insert into routine (signature, hash) select r.signature, r.hash from _routines() r;
+  end if;
 end
 $$;
 
 comment on function _finish_release is
-  'Gives recorded access again, and remembers the functions for doctor. Private; each upgrade '
-  'calls it.';
+  'Applies the recorded capabilities to the functions of a release, and records their hashes for '
+  'doctor. Private.';
+
+-- _done_day: returns the name that release 0001 gave to the history table of a day.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Calls that began under release 0001 may still use this. Release 0003 drops it.
+create or replace function _done_day(instant timestamptz)
+returns text
+language sql
+stable
+return 'done_job_' || to_char(instant at time zone 'UTC', 'YYYYMMDD');
+
+comment on function _done_day is
+  'Returns the name that release 0001 gave to the history table of a day. Private.';
+
+-- _has_done_day: returns true, because done_job has a partition for every instant.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Calls that began under release 0001 may still use this. Release 0003 drops it.
+create or replace function _has_done_day(instant timestamptz)
+returns boolean
+language sql
+stable
+return true;
+
+comment on function _has_done_day is
+  'Returns true, because done_job has a partition for every instant. Private.';
+
+-- _add_done_day: does nothing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Calls that began under release 0001 may still use this. Release 0003 drops it.
+create or replace function _add_done_day(instant timestamptz)
+returns void
+language sql
+volatile
+set search_path from current
+as $$
+$$;
+
+comment on function _add_done_day is
+  'Does nothing. Private.';
+
+-- _make_days: does nothing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Calls that began under release 0001 may still use this. Release 0003 drops it.
+create or replace function _make_days(queue_id bigint default null)
+returns void
+language sql
+volatile
+set search_path from current
+as $$
+$$;
+
+comment on function _make_days is
+  'Does nothing. Private.';
 
 do $$ begin perform _finish_release(); end $$;

@@ -1,1 +1,150 @@
 -- Changes the tables of release 0001 to those of release 0002.
+
+-- The first statements block no call. In 0001 the epoch was the WAL timeline, which may have fallen
+-- since a token was issued.
+create sequence epoch minvalue 0;
+
+comment on sequence epoch is 'The high 32 bits of new tokens. Written by _start_epoch.';
+comment on column job.token is
+  'Raised by each claim, never lowered: the fence of the lease. Above epoch * 2^32.';
+
+do $$
+begin
+  perform setval('epoch', greatest(
+    0,
+    pg_sequence_last_value('timeline'),
+    (select max(token) >> 32 from job),
+    (select max(token) >> 32 from dead_job)));
+end $$;
+
+-- Table job stays writable. Table link is locked because a transaction that has written to it keeps
+-- state in a session setting, which this release renames.
+do $$
+begin
+  perform _lock_for_migration('{
+    {queue, access share}, {job, access share}, {dead_job, access share}, {dedup, access share},
+    {schedule, access share}, {subscription, access share}, {access_grant, access exclusive},
+    {queues, view}, {subscriptions, view}, {dedup_keys, view}, {schedules, view},
+    {all_jobs, view}, {jobs, view}, {dead_jobs, view}, {done_jobs, view},
+    {link, share}, {done_job, access exclusive}}');
+end $$;
+
+create or replace function _link_committed()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
+    || _unmarked();
+begin
+  perform set_config(_setting_name('links'), '', true);
+  perform _mark_linked(ids);
+  return null;
+end
+$$;
+
+delete from access_grant a where not exists (select from pg_roles r where r.oid = a.role);
+alter table access_grant
+  alter column role type text,
+  add column role_oid oid,
+  add column table_oid oid,
+  add column prior_grants text[] not null default '{}';
+comment on column access_grant.role_oid is
+  'Distinguishes the role from a later role of the same name.';
+comment on column access_grant.table_oid is
+  'OID of this table when role_oid was recorded. After a restore it differs, and role_oid is void.';
+comment on column access_grant.prior_grants is
+  'Objects that the role could already read by a plain GRANT. revoke_access leaves those alone.';
+
+-- The existing history partitions become children of done_job_legacy; their rows are not read.
+alter table done_job_forever rename to done_job_legacy_forever;
+alter index done_job_forever_pkey rename to done_job_legacy_forever_pkey;
+alter index done_job_forever_queue_id_done_at_idx
+  rename to done_job_legacy_forever_queue_id_done_at_idx;
+
+create table done_job_legacy (like done_job including indexes);
+comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
+
+do $$
+declare
+  part regclass;
+begin
+  for part in select relid from pg_partition_tree('done_job') where level = 1 loop
+    execute format('alter table done_job detach partition %s', part);
+    execute format('alter table %s inherit done_job_legacy', part);
+  end loop;
+end $$;
+
+alter table done_job drop constraint done_job_pkey, replica identity full;
+
+create table done_job_forever partition of done_job (primary key (id, keep_until))
+for values from ('infinity') to (maxvalue);
+
+alter table done_job_forever replica identity full;
+
+comment on table done_job_forever is 'History that is kept forever.';
+
+create table done_job_expiring partition of done_job
+for values from (minvalue) to ('infinity')
+partition by list ((
+  case when keep_until - done_at <= interval '14 days'
+    then ((keep_until at time zone 'UTC')::date - date '2000-01-01') & 15
+  end
+));
+
+alter table done_job_expiring replica identity full;
+
+create index done_job_expiry_day on done_job_expiring (((keep_until at time zone 'UTC')::date));
+
+comment on table done_job_expiring is 'History that expires.';
+
+do $$
+declare
+  part text;
+  slot integer;
+begin
+  for part, slot in
+    select 'done_job_ring_' || to_char(s, 'FM00'), s from generate_series(0, 15) s
+    union all
+    select 'done_job_long', null
+  loop
+    execute format(
+      'create table %I partition of done_job_expiring (primary key (id, keep_until)) '
+      'for values in (%L)', part, slot);
+    execute format('alter table %I replica identity full', part);
+    execute format('comment on table %I is %L', part, 'A partition of done_job_expiring.');
+  end loop;
+end
+$$;
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('grant select on %s to %s', t.added,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      select relid, 'done_job'::regclass from pg_partition_tree('done_job')
+      union all
+      values ('done_job_legacy'::regclass, 'done_job'::regclass), ('epoch', 'timeline')
+    ) t (added, model)
+    join pg_class c on c.oid = t.model
+    cross join lateral aclexplode(c.relacl) x
+    where x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;
+
+comment on sequence timeline is
+  'The WAL timeline on which the queues were last used. Written by _enter_timeline.';
+comment on table done_job is
+  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_keep); '
+  'expired rows are removed by sweep.';
+comment on column done_job.keep_until is 'Views show the job until then.';
+comment on column access_grant.role is 'Name of the role, quoted as an identifier where necessary.';

@@ -42,6 +42,7 @@ as $$
       ('wait_end', 'function', '{worker}'),
       ('next_run_at', 'function', '{worker,observer,admin}'),
       ('sweep', 'function', '{worker,admin}'),
+      ('raise_epoch', 'function', '{admin}'),
       ('create_queue', 'function', '{admin}'),
       ('alter_queue', 'function', '{admin}'),
       ('pause_queue', 'function', '{admin}'),

@@ -10,13 +10,23 @@ language plpgsql
 volatile
 security definer
 set search_path from current
+set quote_all_identifiers = off
+set jit = off
 as $$
 begin
+  perform _check_caller('grant_access');
   perform _need_read_committed('grant_access');
   perform _check_access(role, capability);
-  lock table access_grant in share row exclusive mode;
-  insert into access_grant (role, capability)
-  select r.oid, grant_access.capability from pg_roles r where r.rolname = grant_access.role
+  perform _sync_access_grants();
+  insert into access_grant (role, capability, role_oid, table_oid, prior_grants)
+  select quote_ident(r.rolname), grant_access.capability, r.oid, 'access_grant'::regclass, array(
+    select g.object from _granted_privileges() g where g.grantee = r.oid and g.reads
+    except
+    select p.object from _required_privileges() p where p.grantee = r.oid
+    union
+    select unnest(a.prior_grants) from access_grant a where a.role_oid = r.oid)
+  from pg_roles r
+  where r.rolname = grant_access.role
   on conflict do nothing;
   perform _apply_grants();
 end

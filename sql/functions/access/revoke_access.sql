@@ -3,8 +3,8 @@
 -- Locks:  as _apply_grants.
 -- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
 --         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  With its last capability the role also loses the use of the schema, and can be dropped.
---         Only the owner may call this.
+-- Notes:  Read privileges from a plain GRANT stay. A role without any can be dropped once it has
+--         lost its last capability. Only the owner may call this.
 create or replace function revoke_access(role name, capability text)
 returns void
 language plpgsql
@@ -12,16 +12,21 @@ volatile
 security definer
 set search_path from current
 as $$
+declare
+  revoked access_grant;
 begin
+  perform _check_caller('revoke_access');
   perform _need_read_committed('revoke_access');
   perform _check_access(role, capability);
-  lock table access_grant in share row exclusive mode;
+  perform _sync_access_grants();
   delete from access_grant a
-  using pg_roles r
-  where r.rolname = revoke_access.role
-    and a.role = r.oid
-    and a.capability = revoke_access.capability;
+  where a.role_oid = to_regrole(quote_ident(revoke_access.role))
+    and a.capability = revoke_access.capability
+  returning a.* into revoked;
   perform _apply_grants();
+  if revoked.role is not null then
+    perform _revoke_reads(revoked.role_oid, capability, revoked.prior_grants);
+  end if;
 end
 $$;
 

@@ -77,7 +77,7 @@ begin
   return query
   with claimed as (
     update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('timeline')) << 32) + 1,
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
       turn = case when j.group_key is not null then 1 else j.turn end,
       worker = _claim_in_order.worker,

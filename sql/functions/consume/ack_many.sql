@@ -30,7 +30,7 @@ declare
   fences bigint[] := tokens;
   words jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
-  linking constant text := nullif(current_setting('pgq_sql.links', true), '');
+  linking constant text := nullif(current_setting(_setting_name('links'), true), '');
   done bigint[];
   done_tokens bigint[];
   ended job[];

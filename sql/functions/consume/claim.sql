@@ -81,7 +81,7 @@ begin
   return query
   with claimed as (
     update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('timeline')) << 32) + 1,
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
       worker = claim.worker,
       lease_until = clock + coalesce(

@@ -1,6 +1,6 @@
 -- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
 --
--- Locks:  as _change_queues; with keep_done as _add_done_day.
+-- Locks:  as _change_queues.
 -- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
 --         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
 --         the transaction is not READ COMMITTED.
@@ -42,6 +42,7 @@ declare
   before queue;
   made queue;
 begin
+  perform _check_caller('alter_queue');
   perform _change_queues(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_options(options);
@@ -66,9 +67,6 @@ begin
     -- What is left over is for the housekeeping of claims.
     perform _seek_places(made);
     perform _pick_up(made.id, 1000);
-  end if;
-  if made.keep_done is not null then
-    perform _add_done_day(made.created_at + made.keep_done);
   end if;
   return true;
 end

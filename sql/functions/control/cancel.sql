@@ -14,6 +14,7 @@ as $$
 declare
   cancelled bigint;
 begin
+  perform _check_caller('cancel');
   if cascade is null then
     raise exception 'cascade must not be null' using errcode = '22023';
   end if;

@@ -17,6 +17,7 @@ as $$
 declare
   root bigint;
 begin
+  perform _check_caller('cancel_tree');
   if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;

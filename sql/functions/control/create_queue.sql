@@ -1,6 +1,6 @@
 -- create_queue: makes a queue, unless one of that name is there already.
 --
--- Locks:  as _change_queues, if there is none; with keep_done as _add_done_day.
+-- Locks:  as _change_queues, if there is none.
 -- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
 --         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
 -- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
@@ -38,6 +38,7 @@ as $$
 declare
   made queue;
 begin
+  perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_options(options);
   made := _settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
@@ -65,9 +66,6 @@ begin
     return false;
   end if;
   insert into lane (id) values ((made.id << 16) + 32768);
-  if made.keep_done is not null then
-    perform _add_done_day(made.created_at + made.keep_done);
-  end if;
   return true;
 end
 $$;

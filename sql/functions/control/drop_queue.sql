@@ -23,6 +23,7 @@ declare
   other text;
   dropped bigint := 0::bigint;
 begin
+  perform _check_caller('drop_queue');
   if force is null then
     raise exception 'force must not be null' using errcode = '22023';
   end if;

@@ -20,6 +20,7 @@ as $$
 declare
   children bigint[];
 begin
+  perform _check_caller('pause_children');
   if pause_children.job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;

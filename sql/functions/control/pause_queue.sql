@@ -13,6 +13,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('pause_queue');
   perform _change_queues();
   target := _find_queue(queue);
   update queue q set paused = true where q.version = target.version and not q.paused;

@@ -20,6 +20,7 @@ declare
   stamp timestamptz;
   state text := _state(job_id);
 begin
+  perform _check_caller('promote');
   while state = 'scheduled' loop
     lane := (select j.lane_id from job j where j.id = promote.job_id);
     stamp := _announce(lane);

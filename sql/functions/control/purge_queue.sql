@@ -12,6 +12,7 @@ security definer
 set search_path from current
 as $$
 begin
+  perform _check_caller('purge_queue');
   return _remove_jobs((_find_queue(queue)).id, running => false);
 end
 $$;

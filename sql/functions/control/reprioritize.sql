@@ -23,6 +23,7 @@ declare
   linked boolean;
   stamp timestamptz;
 begin
+  perform _check_caller('reprioritize');
   if priority is null or priority not between -32768 and 32767 then
     raise exception 'priority is out of range'
       using errcode = '22023',

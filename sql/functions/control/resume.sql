@@ -20,6 +20,7 @@ declare
   stamp timestamptz;
   state text := _state(job_id);
 begin
+  perform _check_caller('resume');
   while state = 'suspended' loop
     lane := (select j.lane_id from job j where j.id = resume.job_id);
     stamp := _announce(lane);

@@ -12,6 +12,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('resume_queue');
   perform _change_queues();
   target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;

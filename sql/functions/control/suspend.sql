@@ -20,6 +20,7 @@ declare
   state text;
   ends loose_end[];
 begin
+  perform _check_caller('suspend');
   loop
     update job j
     set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at

@@ -24,6 +24,7 @@ declare
   ids constant bigint[] := _dead_ids(dead_ids, queue, n);
   ends loose_end[];
 begin
+  perform _check_caller('discard_dead');
   with removed as (
     delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
   )

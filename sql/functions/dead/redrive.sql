@@ -36,6 +36,7 @@ declare
   linked boolean;
   stamp timestamptz := _now();
 begin
+  perform _check_caller('redrive');
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;

@@ -32,6 +32,7 @@ declare
   headers jsonb;
   linked boolean;
 begin
+  perform _check_caller('redrive_queue');
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;

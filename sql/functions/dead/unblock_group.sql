@@ -19,6 +19,7 @@ declare
   target constant queue := _find_queue(queue);
   unblocked bigint;
 begin
+  perform _check_caller('unblock_group');
   if group_key is null then
     raise exception 'group_key must not be null' using errcode = '22023';
   end if;

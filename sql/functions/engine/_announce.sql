@@ -21,14 +21,14 @@ set search_path from current
 as $$
 declare
   lane_key constant bigint := _lane_key(lane_id);
-  known constant text := current_setting('pgq_sql.lanes', true);
+  known constant text := current_setting(_setting_name('lanes'), true);
   clock timestamptz := _now();
   slot timestamptz;
 begin
   if known like '%,' || lane_key || ',%' then
     return clock;
   end if;
-  if coalesce(current_setting('pgq_sql.timeline', true), '') = '' then
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _enter_timeline();
   end if;
   loop
@@ -36,7 +36,7 @@ begin
     perform
       pg_advisory_xact_lock_shared(lane_key),
       pg_advisory_xact_lock_shared(_slot_key(lane_id, slot)),
-      set_config('pgq_sql.lanes', concat(known, ',', lane_key, ','), true);
+      set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
     clock := _now();
     exit when _slot(clock) = slot;
   end loop;

@@ -1,11 +1,12 @@
--- _enter_timeline: notes on which timeline the server is, before a session first makes or claims a
--- job. After a failover it moves the ids of jobs on, so that none of a lost job is given again.
+-- _enter_timeline: starts a new epoch if the server's WAL timeline has changed.
 --
--- Locks:  an advisory lock until the transaction ends, by the first one after a failover; others
---         wait until it has moved the ids on, not for its transaction.
+-- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
+--         Other sessions wait for the new epoch, not for that transaction.
 -- Raises: nothing.
--- Notes:  No session outlives a failover, so each asks once, and remembers that in a setting.
---         Sequences do not roll back: the ids stay where they are then.
+-- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
+--         or claims. The epoch rises by one for each timeline that has passed, because each of them
+--         may have used an epoch that this server never received. A lower timeline means that
+--         pg_upgrade or a restore has restarted the count.
 create or replace function _enter_timeline()
 returns void
 language plpgsql
@@ -14,21 +15,26 @@ set search_path from current
 as $$
 declare
   here constant bigint := _timeline();
-  ids constant regclass := pg_get_serial_sequence('job', 'id')::regclass;
+  previous bigint;
 begin
   while pg_sequence_last_value('timeline') is distinct from here loop
-    if not pg_try_advisory_xact_lock('timeline'::regclass::bigint << 31) then
-      perform pg_sleep(0.001);
-    elsif pg_sequence_last_value('timeline') <> here then
-      perform setval(ids, nextval(ids) + 1000000), setval('timeline', here);
-    else
+    if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      previous := pg_sequence_last_value('timeline');
+      if previous is null then
+        perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
+      elsif previous <> here then
+        perform _start_epoch(
+          step => case when here > previous then here - previous else here + 1 end,
+          at_least => here);
+      end if;
       perform setval('timeline', here);
+    else
+      perform pg_sleep(0.001);
     end if;
   end loop;
-  perform set_config('pgq_sql.timeline', here::text, false);
+  perform set_config(_setting_name('timeline'), here::text, false);
 end
 $$;
 
 comment on function _enter_timeline is
-  'Notes the timeline of the server; if there was a failover, moves the ids of jobs on by 1000000. '
-  'Private.';
+  'Starts a new epoch if the server''s WAL timeline has changed. Private.';

@@ -1,8 +1,8 @@
 -- _keep: what is left to do when jobs are finished that keep history, hold a dedup key, or have
 -- others wait for them: their rows go to done_job, their loose ends are tied up.
 --
--- Locks:  as _tie_up and _unlink; for the first job of a day as _add_done_day.
--- Raises: as _add_done_day.
+-- Locks:  as _tie_up and _unlink.
+-- Raises: nothing.
 -- Notes:  Takes rows that the caller's statement has deleted already, so no job is locked twice.
 --         results are found by the place of the id in ids, which must ascend. A cancelled job may
 --         have been named by a producer who is still open, and is not marked then (_report).
@@ -23,7 +23,6 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  day timestamptz;
   ends loose_end[];
   linked boolean;
   gone bigint[];
@@ -44,12 +43,6 @@ begin
     perform _tie_up(ends, undone => outcome = 'cancelled');
   end if;
 
-  for day in
-    select distinct date_trunc('day', clock + e.keep_done, 'UTC')
-    from unnest(ended) e where e.keep_done is not null
-  loop
-    perform _add_done_day(day);
-  end loop;
   insert into done_job (
     id, queue_id, priority, outcome, run_at, enqueued_at, settings, token, attempt, max_attempts,
     worker, expires_at, redrives, dedup_key, group_key, parent_id, headers, payload, progress,

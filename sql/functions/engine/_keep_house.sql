@@ -3,7 +3,8 @@
 --
 -- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
 --         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing.
+-- Raises: nothing. A step that fails, or waits 250 ms for a lock, is rolled back and the claim goes
+--         on. The session gets a warning, at most once a second; sweep raises the error itself.
 -- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
 --         they are in the way: they would hide leases that ran out. So a job whose claimant died
 --         comes back with the first claim after its lease, however long nobody has claimed. Each
@@ -21,6 +22,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set lock_timeout = '250 ms'
 as $$
 declare
   clock constant timestamptz := _now();
@@ -28,15 +30,20 @@ declare
   until constant double precision := date_part('epoch', clock) + 0.05;
   tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
   target queue;
+  failure text;
 begin
-  if coalesce(current_setting('pgq_sql.timeline', true), '') = '' then
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _enter_timeline();
   end if;
   perform set_config(tended, until::text, false);
   if current_setting('transaction_isolation') <> 'read committed' then
     return;
   end if;
-  perform _advance_marks(queue_id);
+  begin
+    perform _advance_marks(queue_id);
+  exception when others then
+    failure := sqlerrm;
+  end;
   if (floor(before) <> floor(until) or _expired_until(1) < until - 5 or exists (
       select
       from lane l
@@ -50,13 +57,25 @@ begin
     and pg_try_advisory_xact_lock(
       hashfloat8extended(floor(until), queue_id # ('mark'::regclass::bigint << 31)))
   then
-    if _stands_still(queue_id, clock) then
-      select * into target from queue q where q.id = _keep_house.queue_id and q.current;
-      perform _line_up(target, 100);
-    end if;
-    perform _sweep_queue(queue_id, 1000);
-    perform _fire_schedules(100, queue_id);
+    begin
+      if _stands_still(queue_id, clock) then
+        select * into target from queue q where q.id = _keep_house.queue_id and q.current;
+        perform _line_up(target, 100);
+      end if;
+      perform _sweep_queue(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+    end;
+    begin
+      perform _fire_schedules(100, queue_id);
+    exception when others then
+      failure := sqlerrm;
+    end;
     perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
+  end if;
+  if failure is not null and floor(before) <> floor(until) then
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
 end
 $$;

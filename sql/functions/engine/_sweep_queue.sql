@@ -81,9 +81,6 @@ begin
   perform _forget(ids);
   purged := purged + _sweep_keys(queue_id, n, whole);
 
-  if target.current and target.keep_done is not null then
-    perform _make_days(queue_id);
-  end if;
   if whole and target.current and exists (
     select from lane l
     where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered)

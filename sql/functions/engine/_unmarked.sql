@@ -7,6 +7,6 @@ create or replace function _unmarked()
 returns bigint[]
 language sql
 stable
-return string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
 
 comment on function _unmarked is 'Jobs that this transaction is to mark at its commit. Private.';

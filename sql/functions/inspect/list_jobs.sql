@@ -6,7 +6,7 @@
 --         first. A filter that few jobs meet reads many rows to fill a page.
 --         The ids come first, from the three tables in id order, then their jobs: ordering the view
 --         itself sorted every job after `after` for each page. Before PostgreSQL 17 each id is
---         looked up in each day of history: hence the small step where a filter leaves a page
+--         looked up in each history partition: hence the small step where a filter leaves a page
 --         unfilled.
 create or replace function list_jobs(
   queue text default null,
@@ -52,7 +52,7 @@ begin
           where d.id > place and coalesce(state, 'dead') = 'dead'
           order by d.id limit step)
         union all
-        (select d.id from done_job d
+        (select d.id from (table done_job union all table done_job_legacy) d
           where d.id > place and coalesce(state, 'done') in ('done', 'cancelled')
           order by d.id limit step)
       ) u

@@ -1,42 +1,69 @@
--- _sweep_history: drops the days of done_job that are over, and makes the next ones.
+-- _sweep_history: removes history that expired before today (UTC), and returns the number of days
+-- removed.
 --
--- Locks:  done_job, against readers and writers, until the transaction ends; for new days as
---         _add_done_day; both only if it is to be had at once.
+-- Locks:  each truncated partition, exclusively, until the transaction ends. A partition that
+--         cannot be locked within 20 ms is left for the next call.
 -- Raises: nothing.
--- Notes:  Only sweep does this, which nobody calls in a long transaction: the lock would keep acks
---         waiting that have history to write.
+-- Notes:  Readers of history wait for that lock, so the truncations come last, and only sweep calls
+--         this: a claim may be part of a long transaction.
 create or replace function _sweep_history()
 returns bigint
 language plpgsql
 volatile
 set search_path from current
+set lock_timeout = '20 ms'
 as $$
 declare
-  clock constant timestamptz := _now();
-  part name;
-  dropped bigint := 0::bigint;
-begin
-  perform _make_days();
-  for part in
-    select c.relname
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := array(
+    select c.oid::regclass
     from pg_inherits i
     join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job'::regclass
-      and c.relname ~ '^done_job_[0-9]{8,}$'
-      and c.relname < _done_day(clock)
-    order by c.relname
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(today, 'YYYYMMDD'));
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
   loop
     begin
-      lock table done_job in access exclusive mode nowait;
-      execute format('drop table %I', part);
-      dropped := dropped + 1;
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_history(part, today);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
+      -- new rows.
+      continue when pg_partition_root(part) is not null
+        and (upper(_expiry_days(part)) <= today) is not true;
+      execute format('truncate %s', part);
+      removed := removed + 1;
     exception when lock_not_available or object_in_use then
       exit;
     end;
   end loop;
-  return dropped;
+  return removed;
 end
 $$;
 
 comment on function _sweep_history is
-  'Drops days of history that are over, makes the next ones; answers how many went. Private.';
+  'Removes history that expired before today (UTC), and returns the number of days removed. '
+  'Private.';

@@ -125,12 +125,14 @@ begin
 
   return query
   select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when i.signature is null then 'new since the release was installed'
-      when r.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
     'Find out who changed it and why; then downgrade one release and upgrade again, or restore it.'
   from _routines() i
   full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash;
+  where i.hash is distinct from r.hash and exists (select from routine);
+
+  return query select * from _installation_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
@@ -143,5 +145,5 @@ $$;
 comment on function doctor is
   'Findings about the queues, one row each, none if all is well: (severity error, warning or '
   'info; finding, subject, detail, hint what to do): long transactions, open producers, leases '
-  'that nobody sweeps, backlogs, dead rows, functions that were changed, autovacuum off. Later '
-  'versions may add findings.';
+  'that nobody sweeps, backlogs, dead rows, functions that were changed or are open to PUBLIC, '
+  'missing privileges or installation records, autovacuum off. Later versions may add findings.';

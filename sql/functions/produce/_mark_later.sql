@@ -15,7 +15,7 @@ begin
   if job_id = any (before) then
     return false;
   end if;
-  perform set_config('pgq_sql.links', array_to_string(before || job_id, ','), true);
+  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
   return true;
 end
 $$;

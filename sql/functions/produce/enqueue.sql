@@ -72,7 +72,7 @@ begin
       where q.name = enqueue.queue collate "C"
         and q.current
         and q.policy = 'standard'
-        and current_setting('pgq_sql.timeline', true) <> ''
+        and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
         and pg_try_advisory_xact_lock_shared(_lane_key((q.id << 16) + 32768))
         and pg_try_advisory_xact_lock_shared(

@@ -13,6 +13,7 @@ as $$
 declare
   target constant schedule := _find_schedule(name);
 begin
+  perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
   where s.name = target.name and not s.paused;

@@ -14,6 +14,7 @@ declare
   target constant schedule := _find_schedule(name);
   tick timestamptz;
 begin
+  perform _check_caller('resume_schedule');
   if not target.paused then
     return false;
   end if;

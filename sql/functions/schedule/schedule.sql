@@ -44,6 +44,7 @@ declare
   before schedule;
   made schedule;
 begin
+  perform _check_caller('schedule');
   perform _check_schedule(name, misfire, misfire_window, overlap);
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,

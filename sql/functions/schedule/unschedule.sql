@@ -10,6 +10,7 @@ security definer
 set search_path from current
 as $$
 begin
+  perform _check_caller('unschedule');
   if name is null then
     raise exception 'name must not be null' using errcode = '22023';
   end if;

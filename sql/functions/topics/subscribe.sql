@@ -14,6 +14,7 @@ as $$
 declare
   target queue;
 begin
+  perform _check_caller('subscribe');
   perform _check_pattern(pattern);
   perform _change_queues();
   target := _find_queue(queue);

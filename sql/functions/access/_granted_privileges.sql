@@ -1,0 +1,37 @@
+-- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
+--         that a DBA may grant directly. EXECUTE for PUBLIC is never one of them, because
+--         PostgreSQL grants it by default.
+create or replace function _granted_privileges()
+returns table (grantee oid, object text, privilege text, reads boolean)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+  select x.grantee, o.object, x.privilege_type,
+    x.privilege_type = o.read_privilege and not (x.grantee = 0 and x.privilege_type = 'EXECUTE')
+  from pg_namespace n
+  cross join lateral (
+    select format('function %s', p.oid::regprocedure), p.proowner,
+      coalesce(p.proacl, acldefault('f', p.proowner)),
+      case when p.proname in (select c.name from _capabilities() c where c.capability = 'observer')
+        then 'EXECUTE' else '' end
+    from pg_proc p where p.pronamespace = n.oid
+    union all
+    select format('%s %I', case c.relkind when 'S' then 'sequence' else 'table' end, c.relname),
+      c.relowner, c.relacl, 'SELECT'
+    from pg_class c where c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v', 'S')
+    union all
+    select format('schema %I', n.nspname), n.nspowner, n.nspacl, 'USAGE'
+  ) o (object, owner, acl, read_privilege)
+  cross join lateral aclexplode(o.acl) x
+  where n.nspname = current_schema() and x.grantee <> o.owner
+$$;
+
+comment on function _granted_privileges is
+  'Returns the privileges that roles other than the owner hold in this schema. Private.';

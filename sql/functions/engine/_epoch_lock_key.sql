@@ -1,0 +1,12 @@
+-- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _epoch_lock_key()
+returns bigint
+language sql
+stable
+return 'timeline'::regclass::bigint << 31;
+
+comment on function _epoch_lock_key is
+  'Returns the key of the advisory lock that protects a change of the epoch. Private.';

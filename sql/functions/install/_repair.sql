@@ -1,0 +1,26 @@
+-- _repair: restores the privileges and records that a restore or TRUNCATE removed.
+--
+-- Locks:  as _sync_access_grants and _drop_legacy_tables.
+-- Raises: nothing.
+-- Notes:  Every migration ends with this, even if the release stays the same. Existing hashes are
+--         kept, so that doctor still reports a changed function.
+create or replace function _repair()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _installation_findings()) then
+    perform _sync_access_grants();
+    perform _apply_grants();
+    insert into routine (signature, hash)
+    select r.signature, r.hash from _routines() r
+    where not exists (select from routine) and not _is_subscriber();
+  end if;
+  perform _drop_legacy_tables();
+end
+$$;
+
+comment on function _repair is
+  'Restores the privileges and records that a restore or TRUNCATE removed. Private.';

@@ -1,0 +1,27 @@
+-- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
+-- null if it is empty.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
+create or replace function _expiry_days(part regclass)
+returns daterange
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  first_day date;
+  last_day date;
+begin
+  execute format(
+    'select min((keep_until at time zone ''UTC'')::date), '
+    'max((keep_until at time zone ''UTC'')::date) from %s', part)
+  into first_day, last_day;
+  return case when first_day is not null then daterange(first_day, last_day, '[]') end;
+end
+$$;
+
+comment on function _expiry_days is
+  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
+  'is empty. Private.';
