@@ -51,6 +51,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line(
+        "markers", "maintenance_may_fail: claims may warn of failed maintenance"
+    )
     # A shell lets what it starts in the background ignore Ctrl-C, and so would all processes that
     # the tests start.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -161,17 +164,20 @@ def no_session_left(server: Server, dbname: str, patience: float = 3) -> None:
 @pytest.fixture
 def connect(request: pytest.FixtureRequest, database: str) -> Iterator[Connect]:
     """Opens connections to `database` (or to another URI), autocommit unless told otherwise."""
-    yield from _connector(request.node.name, database)
-
-
-def _connector(test: str, default: str) -> Iterator[Connect]:
+    test = request.node.name
+    failures = []
     opened: list[Connection] = []
+
+    def note_failure(notice):
+        if notice.message_primary.startswith("queue maintenance failed"):
+            failures.append(notice.message_primary)
 
     def open_one(dsn: str | None = None, **options: Any) -> Connection:
         options.setdefault("autocommit", True)
         # Which session is whose shows in pg_stat_activity and in a leak's message.
         options.setdefault("application_name", f"{test[:50]}#{len(opened)}")
-        conn: Connection = psycopg.connect(dsn or default, **options)
+        conn: Connection = psycopg.connect(dsn or database, **options)
+        conn.add_notice_handler(note_failure)
         opened.append(conn)
         return conn
 
@@ -180,6 +186,8 @@ def _connector(test: str, default: str) -> Iterator[Connect]:
     finally:
         for conn in opened:
             conn.close()
+    # A claim turns these errors into warnings, which would hide bugs from the tests.
+    assert not failures or request.node.get_closest_marker("maintenance_may_fail"), failures
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 EQUIVALENT = {
-    "_capabilities/grant/66": ("'_now'", "it tells the time"),
+    "_capabilities/grant/67": ("'_now'", "it tells the time"),
     "_advance_marks/comparison/2": ("(j.run_at, j.id) >", "a mark more, in the place of the last"),
     "_advance_marks/comparison/3": ("(j.run_at, j.id) >=", "a mark that comes later: costs time"),
     "_advance_marks/comparison/6": ("j.run_at < settled", "a microsecond"),

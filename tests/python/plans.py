@@ -39,6 +39,8 @@ BOUNDS = {
     "dedup_sweep": ("(queue_id = ", "(sweep_at "),
     "subscription_words": ("(pattern || ",),
     "subscription_pkey": ("(queue_id = ",),
+    # Read from either end with a limit: only the rows are counted.
+    "done_job_timezone_idx": (),
     "done_job_pkey": ("(id = ",),
     "done_job_queue_id_done_at_idx": ("(queue_id = ", "(done_at > "),
 }

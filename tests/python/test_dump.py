@@ -89,7 +89,7 @@ def test_a_publication_of_all_tables_is_no_hindrance(
 @pytest.mark.parametrize(
     "plant",
     [
-        "alter table pgq_sql.mark alter seq restart",
+        "alter table pgq_sql.job alter id restart",
         "update pgq_sql.dead_job set token = 0",
         "update pgq_sql.job set token = token + 1 where lease_until is not null",
         "delete from pgq_sql.dedup where key = 'w'",

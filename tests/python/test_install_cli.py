@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import socket
 import sys
-from collections.abc import Mapping
 from importlib import metadata
 from pathlib import Path
+from unittest.mock import Mock
 
 import psycopg
 import pytest
@@ -75,7 +75,10 @@ def test_never_back_unasked(database: str) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("migrate", "--to", "0999"), f"no release 0999. Choose one of base, {NEWEST}, head."),
+        (
+            ("migrate", "--to", "0999"),
+            f"no release 0999. Choose one of base, 0001, {NEWEST}, head.",
+        ),
         (("migrate", "--check", "--to", "0999"), "no release 0999"),
         (("sql", "--from", "0999"), "no release 0999"),
         (("sql", "--to", "0999"), "no release 0999"),
@@ -114,13 +117,14 @@ def test_database_that_is_not_there(nobody_there: str, server: Server) -> None:
 def test_an_address_that_swallows_everything_is_given_up(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    asked: list[Mapping[str, object]] = []
-    monkeypatch.setattr(psycopg, "connect", lambda text: asked.append(conninfo_to_dict(text)))
+    connect = Mock()
+    monkeypatch.setattr(psycopg, "connect", connect)
     monkeypatch.delenv("PGCONNECT_TIMEOUT", raising=False)
     _install.connect("host=x")
     _install.connect("host=x connect_timeout=3")
     monkeypatch.setenv("PGCONNECT_TIMEOUT", "5")
     _install.connect("host=x")
+    asked = [conninfo_to_dict(call.args[0]) for call in connect.call_args_list]
     assert [each.get("connect_timeout") for each in asked] == ["10", "3", None]
 
 

@@ -156,8 +156,12 @@ def test_a_server_that_is_too_old(empty_database: str, monkeypatch: pytest.Monke
 def test_a_failure_in_the_middle_leaves_nothing(
     empty_database: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    sound = _releases.upgrade(NEWEST)
-    monkeypatch.setattr(_releases, "upgrade", lambda _: [*sound, "select 1 / 0;"])
+    sound = _releases.upgrade
+    monkeypatch.setattr(
+        _releases,
+        "upgrade",
+        lambda release: [*sound(release), f"select 1 / ({NEWEST} - {release});"],
+    )
     with pytest.raises(psycopg.errors.DivisionByZero):
         _install.migrate(empty_database)
     with psycopg.connect(empty_database) as conn:

@@ -25,17 +25,17 @@ def test_pop_ends_all_that_it_answers(conn: Connection) -> None:
 
 @pytest.mark.parametrize("style", ["SQL, DMY", "SQL, MDY", "German", "Postgres"])
 def test_days_of_history_do_not_depend_on_the_caller(conn: Connection, style: str) -> None:
-    """A time zone's letters may mean another zone, and 03-04 another day, when read back."""
     conn.execute("select set_config('datestyle', %s, false)", [style])
-    conn.execute("set timezone = 'Asia/Kolkata'")
-    conn.execute("select pgq_sql.create_queue('q', keep_done => '1 day')")
-    conn.execute("reset datestyle; set timezone = 'UTC'")
-    bounds = conn.execute(
-        "select pg_get_expr(c.relpartbound, c.oid) from pg_class c"
-        " where c.relkind = 'r' and c.relname like 'done\\_job\\_2%%'"
-    ).fetchall()
-    assert len(bounds) == 1
-    assert str(bounds[0][0]).count(" 00:00:00+00'") == 2
+    conn.execute("""
+        set timezone = 'Asia/Kolkata';
+        create or replace function pgq_sql._now() returns timestamptz
+          return current_setting('test.now')::timestamptz;
+        set test.now = '2030-03-04 10:00+00';
+        select pgq_sql.create_queue('q', keep_done => '1 hour');
+        select pgq_sql.enqueue('q'), pgq_sql.pop('q')""")
+    for now, removed in (("2030-03-04 23:59+00", 0), ("2030-03-05 00:00+00", 1)):
+        conn.execute("select set_config('test.now', %s, false)", [now])
+        assert scalar(conn, "select count from pgq_sql.sweep() where task = 'history'") == removed
 
 
 class TestForever:

@@ -432,6 +432,7 @@ def test_these_tests_see_every_scan(quiet: Connection, server: Server, connect: 
         "subscription by subscription_words",
         "subscription by subscription_pkey",
         "done_job by done_job_pkey",
+        "done_job by done_job_timezone_idx",
         "done_job by done_job_queue_id_done_at_idx",
     }
 

@@ -10,6 +10,9 @@ returns bigint
 language plpgsql
 volatile
 set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
 as $$
 declare
   days bigint;

@@ -9,14 +9,17 @@ returns daterange
 language plpgsql
 volatile
 set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
 as $$
 declare
   first_day date;
   last_day date;
 begin
   execute format(
-    'select min((keep_until at time zone ''UTC'')::date), '
-    'max((keep_until at time zone ''UTC'')::date) from %s', part)
+    'select (select (keep_until at time zone ''UTC'')::date from %1$s order by 1 limit 1), '
+    '(select (keep_until at time zone ''UTC'')::date from %1$s order by 1 desc limit 1)', part)
   into first_day, last_day;
   return case when first_day is not null then daterange(first_day, last_day, '[]') end;
 end
