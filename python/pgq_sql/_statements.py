@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from psycopg import sql
 
+from ._columns import COLUMNS
 from .errors import InvalidArgument
 
 # An argument has the same type in every function that takes it.
@@ -164,7 +165,10 @@ class Statements:
 
     def _text(self, function: str, names: Iterable[str]) -> bytes:
         arguments = ", ".join(f"{name} => %({name})s::{type_of(function, name)}" for name in names)
-        return self.fill(f"select * from {{schema}}.{function}({arguments})")  # noqa: S608
+        call = f"{{schema}}.{function}({arguments})"
+        if function not in COLUMNS:
+            return self.fill(f"select {call}")
+        return self.fill(f"select {', '.join(COLUMNS[function])} from {call}")  # noqa: S608
 
     def _adapter(self, name: str, kind: str) -> Adapter:
         adapt = self._adapters[kind.removesuffix("[]")]

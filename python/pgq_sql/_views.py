@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
 from typing import Any
 
+from ._columns import COLUMNS
 from .client import Client
 from .errors import translated
 from .models import QueueState
@@ -12,11 +12,10 @@ from .models import QueueState
 
 def all_stats(client: Client) -> list[QueueState]:
     """The state of every queue, at one instant."""
-    rows = view_rows(
-        client, "select s.* from {schema}.queues q, {schema}.queue_stats(q.queue) s order by 1"
-    )
-    # A later schema may answer more columns.
-    return [QueueState(*row[: len(fields(QueueState))]) for row in rows]
+    columns = ", ".join(f"s.{name}" for name in COLUMNS["queue_stats"])
+    source = "{schema}.queues q, {schema}.queue_stats(q.queue) s"
+    rows = view_rows(client, f"select {columns} from {source} order by 1")  # noqa: S608
+    return [QueueState(*row) for row in rows]
 
 
 def view_rows(client: Client, query: str) -> list[tuple[Any, ...]]:

@@ -10,7 +10,6 @@ from .. import _releases
 from .._joining import Joinable
 from ..errors import MIGRATE, VersionMismatch
 from ..models import (
-    KEPT_COLUMNS,
     Child,
     ChildCount,
     Finding,
@@ -28,7 +27,7 @@ OLDEST = "0001"
 
 
 def _kept(row: Row) -> JobState:
-    job = JobState(*row[:KEPT_COLUMNS])
+    job = JobState(*row)
     jitter: Any = job.retry_jitter  # psycopg's Range; we take and give pairs
     if jitter is None:
         return job
