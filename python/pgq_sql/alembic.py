@@ -14,18 +14,22 @@ A revision of the application pins a release:
 A later one goes on from there, with `upgrade(op, to="0002", from_="0001")` and
 `downgrade(op, to="0001", from_="0002")`. The application keeps its one line of revisions and its
 one head. Works online with psycopg, psycopg2 and asyncpg, and offline with `--sql`.
+
+If the queue's schema is on the search_path, `env.py` calls `configure` from this module.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from functools import partial
 from typing import Any, Protocol
 
+from . import _search_path
 from ._install import SCHEMA, InstallError, apply, at_least, at_most, resolve, script
 from ._releases import BASE, after
 
-__all__ = ["InstallError", "downgrade", "include_name", "upgrade"]
+__all__ = ["InstallError", "configure", "downgrade", "include_name", "upgrade"]
 
 
 class Operations(Protocol):
@@ -41,7 +45,11 @@ def upgrade(op: Operations, to: str, *, from_: str | None = None, schema: str = 
     and the SQL refuses to run on anything else.
     """
     choose = partial(at_least, resolve(to))
-    _change(op.get_context(), schema, resolve(from_ or BASE), choose)
+    context = op.get_context()
+    _change(context, schema, resolve(from_ or BASE), choose)
+    # A new schema on the search_path can hide the version table that Alembic updates next.
+    if context.script is not None and _uses_default_version_table(context.opts):
+        execute(context, _search_path.REJECT_HIDDEN_VERSION_TABLE)
 
 
 def downgrade(
@@ -54,6 +62,37 @@ def downgrade(
     """
     choose = partial(at_most, resolve(to))
     _change(op.get_context(), schema, resolve(from_) if from_ else after(to), choose)
+
+
+def configure(context: Any, /, connection: Any = None, **options: Any) -> None:
+    """Call `context.configure` so that Alembic ignores every queue schema in the database.
+
+    Takes the arguments of `context.configure`. Adds a filter to `include_name`, and sets
+    `version_table_schema` unless the caller names a version table or its schema. Without a
+    PostgreSQL connection, passes the arguments on unchanged.
+    """
+    if connection is not None and connection.dialect.name == "postgresql":
+        # Alembic does not commit a transaction that is already open when it is configured.
+        with nullcontext() if connection.in_transaction() else connection.begin():
+            excluded = set(_search_path.queue_tables(connection))
+            if _uses_default_version_table(options):
+                options["version_table_schema"] = _search_path.version_table_schema(connection)
+        # Autogenerate does not recognize a qualified version table under its unqualified name.
+        excluded.add((None, options.get("version_table", _search_path.VERSION_TABLE)))
+        own_filter = options.get("include_name")
+
+        def include(name: str | None, type_: str, parent_names: Mapping[str, str | None]) -> bool:
+            if type_ == "table" and (parent_names.get("schema_name"), name) in excluded:
+                return False
+            return own_filter is None or bool(own_filter(name, type_, parent_names))
+
+        options["include_name"] = include
+    context.configure(connection=connection, **options)
+
+
+def _uses_default_version_table(options: Mapping[str, Any]) -> bool:
+    name: str = options.get("version_table", _search_path.VERSION_TABLE)
+    return name == _search_path.VERSION_TABLE and options.get("version_table_schema") is None
 
 
 def execute(context: Any, statement: str) -> Any:
@@ -82,5 +121,8 @@ def include_name(
     *,
     schema: str = SCHEMA,
 ) -> bool:
-    """For `context.configure(include_name=…)`: autogenerate leaves the queue's schema alone."""
+    """For `context.configure(include_name=…)`: exclude the queue's schema from autogenerate.
+
+    Does not exclude tables that Alembic finds through the search_path; `configure` does.
+    """
     return schema not in (name if type_ == "schema" else None, parent_names.get("schema_name"))

@@ -1,0 +1,78 @@
+"""Alembic plugin: stops a command that would treat a queue table as an application table.
+
+Alembic 1.18 and later load this module whenever they are imported. It is outside the package so
+that loading it imports neither pgq_sql nor psycopg.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from types import ModuleType
+from typing import Any
+
+from sqlalchemy import Connection, Engine, Select, Table, event
+
+
+class _Plugin(ModuleType):
+    """Alembic 1.18.0 expects an iterable of modules; 1.20.1 expects a module. This is both."""
+
+    def __iter__(self) -> Iterator[ModuleType]:
+        yield self
+
+    def setup(self, registry: Any) -> None:
+        registry.add_autogenerate_comparator(_check_comparison, "table", qualifier="postgresql")
+        event.listen(Table, "after_parent_attach", _watch_version_table)
+
+
+plugin = _Plugin(__name__)
+
+
+def _check_comparison(
+    context: Any, _ops: object, schema: str | None, name: str, reflected: object, _model: object
+) -> object:
+    from alembic.util import PriorityDispatchResult
+
+    if schema is None and reflected is not None:
+        _reject_queue_table(context.connection, name, "autogenerate would drop or alter")
+    return PriorityDispatchResult.CONTINUE
+
+
+def _watch_version_table(table: Table, _metadata: object) -> None:
+    # Alembic has no plugin hook before it reads the version table. The listener is added only once
+    # that table is defined, so that a process that runs no migrations does not pay for it.
+    if _is_version_table(table) and not event.contains(Engine, "before_execute", _check_statement):
+        event.listen(Engine, "before_execute", _check_statement, named=True)
+
+
+def _check_statement(conn: Connection, clauseelement: object, **arguments: Any) -> None:
+    translated = arguments["execution_options"].get("schema_translate_map") or {}
+    if conn.dialect.name != "postgresql" or translated.get(None):
+        return
+    if isinstance(clauseelement, Select):
+        clauseelement = clauseelement.selected_columns.get("version_num")
+    if _is_version_table(getattr(clauseelement, "table", None)):
+        consequence = "Alembic would read and write the application's revision in"
+        _reject_queue_table(conn, "alembic_version", consequence)
+
+
+def _is_version_table(table: object) -> bool:
+    return isinstance(table, Table) and table.fullname == "alembic_version"
+
+
+def _reject_queue_table(connection: Connection, name: str, consequence: str) -> None:
+    # Return before the imports: psycopg may be unusable where the application does not need it.
+    if connection.exec_driver_sql(_QUEUE_ON_PATH).first() is None:
+        return
+    from alembic.util import CommandError
+
+    from pgq_sql._search_path import ADVICE, queue_tables
+
+    if schema := queue_tables(connection).get((None, name)):
+        raise CommandError(
+            f'queue schema "{schema}" is on the search_path, so {consequence} '
+            f'the queue\'s table "{name}". {ADVICE}'
+        )
+
+
+_QUEUE_ON_PATH = """
+    select 1 from pg_catalog.pg_type where typname = 'claimed_job' and pg_type_is_visible(oid)"""
