@@ -1,6 +1,6 @@
-"""The ways to install the schema, each as a person would go it: by running a command.
+"""The install methods. Each runs the same commands that a user runs.
 
-A way leads up to the newest release and down to nothing again.
+A method installs the newest release, removes it, and migrates between two releases.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from textwrap import dedent
 from types import MappingProxyType
@@ -87,10 +88,51 @@ def psql(dsn: str, *arguments: str | Path, text: str | None = None, fails: bool 
 
 @dataclass(frozen=True)
 class Way:
-    """How to install, and how to remove, a schema in a database."""
+    """The commands that install, remove and migrate a schema."""
 
     up: Callable[[str, str, Path], object]
     down: Callable[[str, str, Path], object]
+    migrate: Callable[[str, str, str, Path], object]
+    """Upgrades or downgrades schema pgq_sql. Arguments: DSN, start release, end release, folder."""
+
+
+def _migrate_sql(dsn: str, start: str, end: str, _: Path) -> None:
+    _sql(dsn, "pgq_sql", "--from", start, "--to", end)
+
+
+def _migrate_cli(dsn: str, start: str, end: str, _: Path) -> None:
+    pgq(dsn, "migrate", "--to", end, *(["--downgrade"] if end < start else []))
+
+
+def _migrate_alembic(dsn: str, start: str, end: str, _: Path) -> None:
+    alembic(dsn, _direction(start, end), end)
+
+
+def _migrate_alembic_offline(dsn: str, start: str, end: str, _: Path) -> None:
+    _alembic_offline(dsn, "pgq_sql", _direction(start, end), f"{start}:{end}")
+
+
+def _migrate_application(driver: str, dsn: str, start: str, end: str, folder: Path) -> None:
+    """Apply or revert an application's revision. A downgrade must follow the matching upgrade."""
+    old, new = sorted((start, end))
+    project = folder / "upgrading_application"
+    if not project.exists():
+        _alembic_project(project, driver)
+        up = f"pgq_sql.alembic.upgrade(op, to={new!r}, from_={old!r})"
+        down = f"pgq_sql.alembic.downgrade(op, to={old!r}, from_={new!r})"
+        revision(project, "app_1", None, up, down)
+    if driver == "none":
+        # An offline script that starts at base creates the application's version table.
+        if start < end:
+            psql(dsn, "-c", "drop table if exists public.alembic_version")
+        span = "head" if start < end else "app_1:base"
+        psql(dsn, text=alembic(None, _direction(start, end), span, "--sql", cwd=project).out)
+    else:
+        alembic(dsn, _direction(start, end), "head" if start < end else "base", cwd=project)
+
+
+def _direction(start: str, end: str) -> str:
+    return "upgrade" if start < end else "downgrade"
 
 
 def _sql(dsn: str, schema: str, *arguments: str) -> None:
@@ -109,6 +151,7 @@ def _application(driver: str) -> Way:
         lambda dsn, schema, folder: alembic(
             dsn, "downgrade", "base", cwd=application(folder, schema, driver)
         ),
+        partial(_migrate_application, driver),
     )
 
 
@@ -121,24 +164,29 @@ WAYS = {
     "psql -f pgq_sql.sql": Way(
         lambda dsn, schema, _: psql(dsn, "-v", f"schema={schema}", "-f", SINGLE_FILE),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
+        _migrate_sql,  # The single file only installs; psql users upgrade with `pgq sql`.
     ),
     "pgq sql": Way(
         lambda dsn, schema, _: _sql(dsn, schema),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
+        _migrate_sql,
     ),
     "pgq migrate": Way(
         lambda dsn, schema, _: pgq(dsn, "migrate", "--schema", schema),
         lambda dsn, schema, _: pgq(
             dsn, "migrate", "--schema", schema, "--downgrade", "--to", "base"
         ),
+        _migrate_cli,
     ),
     "alembic": Way(
         lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "upgrade", "head"),
         lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "downgrade", "base"),
+        _migrate_alembic,
     ),
     "alembic --sql": Way(
         lambda dsn, schema, _: _alembic_offline(dsn, schema, "upgrade", "head"),
         lambda dsn, schema, _: _alembic_offline(dsn, schema, "downgrade", f"{NEWEST}:base"),
+        _migrate_alembic_offline,
     ),
     "application, psycopg": _application("psycopg"),
     "application, psycopg2": _application("psycopg2"),
@@ -148,6 +196,7 @@ WAYS = {
         lambda dsn, schema, folder: _application_offline(
             dsn, schema, folder, "downgrade", "app_3:base"
         ),
+        partial(_migrate_application, "none"),
     ),
 }
 """By name."""
@@ -158,9 +207,7 @@ def application(folder: Path, schema: str, driver: str) -> Path:
     folder = folder / "application"
     if folder.exists():
         return folder
-    (folder / "migrations/versions").mkdir(parents=True)
-    (folder / "alembic.ini").write_text("[alembic]\nscript_location = %(here)s/migrations\n")
-    (folder / "migrations/env.py").write_text(ENV.replace("DRIVER", driver))
+    _alembic_project(folder, driver)
     for number, up, down in (
         (1, 'op.create_table("app_before", sa.Column("id", sa.Integer))',
          'op.drop_table("app_before")'),
@@ -174,6 +221,12 @@ def application(folder: Path, schema: str, driver: str) -> Path:
         before = repr(f"app_{number - 1}") if number > 1 else None
         revision(folder, f"app_{number}", before, up, down)
     return folder
+
+
+def _alembic_project(folder: Path, driver: str) -> None:
+    (folder / "migrations/versions").mkdir(parents=True)
+    (folder / "alembic.ini").write_text("[alembic]\nscript_location = %(here)s/migrations\n")
+    (folder / "migrations/env.py").write_text(ENV.replace("DRIVER", driver))
 
 
 def revision(folder: Path, name: str, before: str | None, up: str, down: str = "pass") -> None:
