@@ -1,0 +1,253 @@
+"""Measure an upgrade from release 0001 while producers, workers and readers are running."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections import Counter
+from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, LiteralString, NamedTuple
+
+import psycopg
+
+from server import ROOT, Connection, Server
+
+OLD_COMMIT = "e1616ce"
+"""Package 0.1.0, release 0001."""
+
+# One session repeats each statement. Producers return the ids of their jobs.
+PRODUCERS: dict[str, LiteralString] = {
+    "enqueue": "select job_id from enqueue('q')",
+    "enqueue, group": "select job_id from enqueue('q', group_key => mod(%(id)s, 20)::text)",
+    "enqueue, depends_on": "select a.job_id, b.job_id"
+    " from enqueue('q') a, enqueue('q', depends_on => array[a.job_id]) b",
+}
+CALLS: dict[str, LiteralString] = {
+    **PRODUCERS,
+    "claim and ack": "select ack(job_id, token) from claim('q', 'sql')",
+    "get_job": "select * from get_job(%(id)s::bigint)",
+    "list_jobs": "select * from list_jobs('q', after => %(id)s::bigint, n => 20)",
+}
+PAUSE = 0.02
+"""Seconds between two calls of a session."""
+
+WORKER = """
+import logging, sys, time
+import pgq_sql
+dsn, name, folder = sys.argv[1:]
+assert pgq_sql.__file__.startswith(folder), pgq_sql.__file__
+logging.basicConfig(level=logging.WARNING, format=name + " worker: %(message)s")
+with pgq_sql.Client(dsn) as client:
+    handlers = {"q": lambda job: time.sleep(0.02)}
+    pgq_sql.Worker(client, handlers, worker=name, prefetch=8).run(signals=True)
+"""
+
+
+class Call(NamedTuple):
+    """One timed statement."""
+
+    seconds: float
+    start: float
+    name: str
+
+
+@dataclass
+class Load:
+    """The sessions' shared state and results."""
+
+    highest_id: int
+    stop: threading.Event = field(default_factory=threading.Event)
+    calls: list[Call] = field(default_factory=list[Call])
+    errors: list[str] = field(default_factory=list[str])
+    enqueued: list[object] = field(default_factory=list[object])
+
+    def repeat(self, conn: Connection, name: str) -> None:
+        """Run one prepared statement until `stop` is set."""
+        while not self.stop.wait(PAUSE):
+            values = {"id": random.randint(0, self.highest_id)}
+            start = time.monotonic()
+            try:
+                rows = conn.execute(CALLS[name], values, prepare=True).fetchall()
+                if name in PRODUCERS:
+                    self.enqueued.extend(rows[0])
+            except psycopg.Error as error:
+                self.errors.append(f"{name}: {error.diag.message_primary or error}")
+            self.calls.append(Call(time.monotonic() - start, start, name))
+
+    def longest(self, start: float, end: float) -> tuple[Call, Call]:
+        """Return the longest call before the interval and the longest that overlaps it."""
+        return (
+            max(c for c in self.calls if c.start + c.seconds < start),
+            max(c for c in self.calls if c.start + c.seconds >= start and c.start <= end),
+        )
+
+
+def value(conn: Connection, query: LiteralString, *values: object) -> Any:
+    """Return the first column of the first row."""
+    return conn.execute(query, values).fetchall()[0][0]
+
+
+def wait_for_zero(conn: Connection, query: LiteralString, *values: object) -> int:
+    """Repeat a query until it returns 0 or a minute has passed, and return its last result."""
+    deadline = time.monotonic() + 60
+    while (count := int(value(conn, query, *values))) and time.monotonic() < deadline:
+        time.sleep(0.2)
+    return count
+
+
+def idle_workers(conn: Connection, names: list[str]) -> int:
+    """Return how many of the workers do not finish a job within a minute."""
+    query = """select count(*) from (
+        select unnest(%s::text[]) except select worker from done_jobs where done_at > %s) idle"""
+    return wait_for_zero(conn, query, names, value(conn, "select now()"))
+
+
+def migrate(server: Server, release: str) -> None:
+    """Run `pgq migrate` of the current package."""
+    command = [sys.executable, "-m", "pgq_sql", "migrate", "--dsn", server.dsn, "--to", release]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+
+
+def extract_old_package(folder: Path) -> Path:
+    """Extract package 0.1.0 and return its import path."""
+    archive = subprocess.check_output(["git", "archive", OLD_COMMIT], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    (folder / "migrations").rename(folder / "python/pgq_sql/_migrations")
+    return folder / "python"
+
+
+@contextmanager
+def old_database(server: Server, jobs: int, history: int) -> Generator[Connection]:
+    """Create a database at release 0001 whose jobs have the ids 1 to `history + jobs`."""
+    # The low priority lets workers finish the producers' jobs without emptying the backlog.
+    fill = """select count(*) from enqueue_many(
+        'q', array_fill('{}'::jsonb, array[%(n)s::int]), array_fill(-1, array[%(n)s::int]))"""
+    finish = "select ack_many(array_agg(job_id), array_agg(token)) from claim('q', 'setup', 1000)"
+    with psycopg.connect(server.uri, autocommit=True) as admin:
+        admin.execute(f"create database {server.name}".encode())
+        try:
+            migrate(server, "0001")
+            admin.execute(f"alter database {server.name} set search_path = pgq_sql".encode())
+            with server.connect() as conn:
+                conn.execute("select create_queue('q', keep_done => '7 days')")
+                for left in range(history, 0, -1000):
+                    conn.execute(fill, {"n": min(left, 1000)})
+                    conn.execute(finish)
+                for left in range(jobs, 0, -1000):
+                    conn.execute(fill, {"n": min(left, 1000)})
+                conn.execute("vacuum analyze")
+                conn.execute("checkpoint")
+                yield conn
+        finally:
+            admin.execute(f"drop database {server.name} with (force)".encode())
+
+
+def measure(server: Server, old_package: Path, jobs: int, history: int, seconds: float) -> bool:
+    """Run one upgrade and print its results. Return true if every fault count is zero."""
+    load = Load(jobs + history)
+    packages = {"0.1.0": old_package, "current": ROOT / "python"}
+    with ExitStack() as stack:
+        conn = stack.enter_context(old_database(server, jobs, history))
+        log = stack.enter_context(tempfile.TemporaryFile("a+"))
+        workers: list[subprocess.Popen[bytes]] = []
+        for name, path in packages.items():
+            command = [sys.executable, "-c", WORKER, server.dsn, name, str(path)]
+            workers.append(stack.enter_context(subprocess.Popen(command, cwd=path, stderr=log)))
+            stack.callback(workers[-1].kill)
+        sessions = [stack.enter_context(server.connect()) for _ in CALLS]
+        pool = stack.enter_context(ThreadPoolExecutor(len(CALLS)))
+        stack.callback(load.stop.set)
+        threads = pool.map(load.repeat, sessions, CALLS)
+        if idle_workers(conn, list(packages)):
+            log.seek(0)
+            raise RuntimeError(f"a worker finished no job on release 0001:\n{log.read()}")
+
+        with server.connect() as producer, producer.transaction():
+            load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
+            load.calls.clear()  # Exclude the sessions' first calls from the baseline.
+            time.sleep(seconds)
+            start = time.monotonic()
+            migrate(server, "head")
+            end = time.monotonic()
+            time.sleep(seconds)
+            load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
+        idle = idle_workers(conn, list(packages))
+        load.stop.set()
+        list(threads)
+
+        pending = "select count(*) from all_jobs where job_id = any (%s) and state <> 'done'"
+        unfinished = wait_for_zero(conn, pending, load.enqueued)
+        exited = sum(worker.poll() is not None for worker in workers)
+        # A session reports its deadlock count at the latest when it ends.
+        for session in sessions:
+            session.close()
+        for worker in workers:
+            worker.terminate()
+            worker.wait(60)
+        log.seek(0)
+        warnings = log.read().splitlines()
+        lost = """select count(*) from (
+            select generate_series(1, %s::bigint) union all select unnest(%s::bigint[])
+            except select job_id from all_jobs) lost"""
+        deadlocks = "select deadlocks from pg_stat_database where datname = current_database()"
+        faults = {
+            "failed calls": len(load.errors),
+            "worker warnings": len(warnings),
+            "lost jobs": value(conn, lost, load.highest_id, load.enqueued),
+            "unfinished jobs": unfinished,
+            "deadlocks": value(conn, deadlocks),
+            "workers that exited": exited,
+            "idle workers": idle,
+        }
+    # The extra second includes the calls that compile the new functions.
+    before, during = load.longest(start, end + 1)
+    results = {
+        "timed calls": len(load.calls),
+        **faults,
+        "migration duration": f"{end - start:.2f} s",
+        "longest call before": f"{before.seconds * 1000:.0f} ms ({before.name})",
+        "longest call during": f"{during.seconds * 1000:.0f} ms ({during.name})",
+        "during / before": f"{during.seconds / before.seconds:.1f}",
+    }
+    for label, result in results.items():
+        print(f"  {label:<21}{result}")
+    for message, count in Counter(load.errors + warnings).most_common(10):
+        print(f"  {count} x {message}")
+    return not any(faults.values())
+
+
+def main() -> int:
+    """Return 1 if any run had a fault."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
+    parser.add_argument("--history", type=int, default=100_000, help="history rows")
+    parser.add_argument("--runs", type=int, default=3, help="upgrades, each in a new database")
+    parser.add_argument("--seconds", type=float, default=5, help="load before and after an upgrade")
+    parser.add_argument("--server", metavar="DSN", help="superuser connection (default: embedded)")
+    options = parser.parse_args()
+    if min(options.jobs, options.history) < 0 or min(options.runs, options.seconds) < 1:
+        parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")
+    passed = True
+    with ExitStack() as stack:
+        old_package = extract_old_package(Path(stack.enter_context(tempfile.TemporaryDirectory())))
+        uri = options.server or stack.enter_context(Server.embedded()).uri
+        server = Server(uri, programs=Path(), name=f"pgq_upgrade_{os.getpid()}")
+        print(", ".join(f"{name} {setting}" for name, setting in server.about().items()))
+        for run in range(1, options.runs + 1):
+            print(f"run {run}: {options.jobs:,} queued jobs, {options.history:,} history rows")
+            passed &= measure(server, old_package, options.jobs, options.history, options.seconds)
+    return 0 if passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
