@@ -5,14 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 import catalog
-from servers import Server, wait_for_lock
+from servers import Server, wait_for_lock, wait_until
 from upgrading import PREVIOUS, Connection, column, installed, migrate, script, value
-from ways import NEWEST, pgq
+from ways import NEWEST, WAYS, pgq
 
 if TYPE_CHECKING:
     from conftest import AsRole, Connect
@@ -115,16 +116,24 @@ def test_calls_succeed_while_the_upgrade_retries(
     check_calls(conn, NEWEST)
 
 
-@pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
+@pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
 def test_upgrade_keeps_rows_committed_while_it_waits(
-    isolation: str, session: Session, conn: Connection, pool: ThreadPoolExecutor, as_role: AsRole
+    method: str,
+    database: str,
+    session: Session,
+    conn: Connection,
+    pool: ThreadPoolExecutor,
+    as_role: AsRole,
+    tmp_path: Path,
 ) -> None:
-    """The history partition is empty and the grant is missing in the upgrade's first snapshot."""
-    observer, migrator = as_role(), session()
-    migrator.execute("select set_config('default_transaction_isolation', %s, false)", [isolation])
+    """A REPEATABLE READ snapshot from the start of the upgrade lacks the job and the grant."""
+    observer = as_role()
     blocker = begin(session(), "select cancel(31)")
-    upgrade = pool.submit(migrate, migrator)
-    wait_for_lock(conn, migrator.info.backend_pid)
+    setting = "default_transaction_isolation = 'repeatable read'"
+    conn.execute(f"alter database {conn.info.dbname} set {setting}".encode())
+    upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+    waiting = "select pid from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
+    wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
     blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
     blocker.commit()
     upgrade.result()
