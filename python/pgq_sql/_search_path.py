@@ -46,7 +46,9 @@ _TABLES = f"""
       n.nspname = current_schema()
     from pg_catalog.pg_class c
     join pg_catalog.pg_namespace n on n.oid = c.relnamespace
-    join pg_catalog.pg_class root on root.oid = coalesce(pg_partition_root(c.oid), c.oid)
+    left join pg_catalog.pg_inherits i on i.inhrelid = c.oid
+    join pg_catalog.pg_class root
+      on root.oid = coalesce(pg_partition_root(c.oid), i.inhparent, c.oid)
     where c.relkind in ('r', 'p') and n.oid in ({_QUEUE_SCHEMAS})"""  # noqa: S608
 
 _VERSION_TABLE_SCHEMA = f"""

@@ -2,6 +2,7 @@
 
 import io
 import sys
+from datetime import timedelta
 
 import psycopg
 import pytest
@@ -11,7 +12,7 @@ from alembic.config import Config
 from alembic.util import CommandError
 from psycopg import sql
 
-from pgq_sql import _install
+from pgq_sql import Client, _install
 from ways import NEWEST, ODD, alembic, application, psql, revision, run
 
 ENV = """\
@@ -85,6 +86,13 @@ class TestConfigure:
         command.upgrade(config, "head")
         command.check(config)
         assert versions(database, ODD) == ("0002", "0001")
+        with Client(database, schema=ODD) as client:
+            client.create_queue("q", keep_done=timedelta(days=1))
+            client.enqueue("q")
+            (job,) = client.claim("q", "w")
+            client.ack(job.job_id, job.token)
+        _install.migrate(database, schema=ODD)  # keeps the history table that holds the job
+        command.check(config)
 
     @either_order
     def test_revision_installs_the_queue(self, project, empty_database, path):

@@ -133,7 +133,8 @@ def test_what_is_in_the_packages(packages: Packages) -> None:
     assert modules | {f"pgq_sql/_migrations/{path}" for path in migrations} <= files
     assert {"pgq_sql/py.typed", "_pgq_sql_pytest.py"} <= files
     assert {path.partition("/")[0] for path in files} == {
-        *("pgq_sql", "pgq_sql-0.2.0.dist-info", "_pgq_sql_pytest.py")
+        "_pgq_sql_alembic.py",
+        *("pgq_sql", "pgq_sql-0.2.0.dist-info", "_pgq_sql_pytest.py"),
     }
     with tarfile.open(packages.archive) as archive:
         sources = {name.partition("/")[2] for name in archive.getnames()}
