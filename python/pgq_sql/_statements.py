@@ -14,6 +14,7 @@ from .errors import InvalidArgument
 # An argument has the same type in every function that takes it.
 TYPES = {
     "after": "bigint",
+    "at_least": "bigint",
     "bound": "integer",
     "capability": "text",
     "cascade": "boolean",

@@ -115,6 +115,9 @@ _BY_SQLSTATE |= dict.fromkeys(("3F000", "42883"), VersionMismatch)
 
 MIGRATE = "Check the name of the schema, or run `pgq migrate` (--schema NAME)."
 
+# The release that added each public function that release 0001 does not have.
+_ADDED_IN = {"min_client_version": "0002", "raise_epoch": "0002"}
+
 
 @contextmanager
 def translated() -> Iterator[None]:
@@ -140,6 +143,8 @@ def from_database(error: BaseException) -> PgqError | None:
     if sqlstate is None:
         # psycopg refused a value before it sent anything, such as a NUL in a text.
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
+    if sqlstate == "42883" and (missing := _missing_feature(message or "")):
+        return missing
     kind = _BY_SQLSTATE.get(sqlstate)
     if kind is None and sqlstate.startswith("22"):
         kind = InvalidArgument
@@ -151,6 +156,20 @@ def from_database(error: BaseException) -> PgqError | None:
         detail=detail,
         hint=hint if kind is not VersionMismatch else MIGRATE,
     )
+
+
+def _missing_feature(message: str) -> VersionMismatch | None:
+    """Return the exception for an undefined function that a later release provides."""
+    for function, release in _ADDED_IN.items():
+        # The server translates its message, but not the function's signature in it.
+        if f".{function}(" in message:
+            return VersionMismatch(
+                f"{function}() requires schema release {release} or later",
+                sqlstate="42883",
+                detail=message,
+                hint="Run `pgq migrate` (--schema NAME) to upgrade the schema.",
+            )
+    return None
 
 
 def _of_the_driver(error: BaseException) -> BaseException:

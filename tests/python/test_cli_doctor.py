@@ -64,6 +64,9 @@ def test_a_schema_that_does_not_fit(empty_database: str, database: str, conn: Co
     conn.execute(
         "create function pgq_sql.schema_version() returns text language sql as $$ select '9999' $$"
     )
+    conn.execute(
+        "create or replace function pgq_sql.min_client_version() returns text return '99.0.0'"
+    )
     for dsn in (empty_database, database):
         (found,) = doctor(dsn, 1)
         assert (found["severity"], found["finding"]) == ("error", "does not fit")

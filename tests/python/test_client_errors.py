@@ -116,6 +116,9 @@ class TestErrors:
             "create or replace function pgq_sql.schema_version() returns text"
             f" language plpgsql as {body}".encode()
         )
+        conn.execute(
+            "create or replace function pgq_sql.min_client_version() returns text return '99.0.0'"
+        )
         with pytest.raises(pgq_sql.VersionMismatch, match=release) as caught:
             client.check()
         assert caught.value.hint == hint

@@ -277,6 +277,17 @@ class Controlling(Caller):
         answer: int = await self._value(conn, "unblock_group", queue=queue, group_key=group_key)
         return answer
 
+    async def raise_epoch(
+        self, at_least: int | None = None, *, conn: AsyncJoinable | None = None
+    ) -> int:
+        """Raise the epoch in the high bits of lease tokens, and return the new epoch.
+
+        Call this after a restore, so that no token is issued twice. The new epoch is not less than
+        `at_least`. Requires schema release 0002.
+        """
+        epoch: int = await self._value(conn, "raise_epoch", at_least=at_least)
+        return epoch
+
     async def grant_access(
         self, role: str, capability: Capability, *, conn: AsyncJoinable | None = None
     ) -> None:

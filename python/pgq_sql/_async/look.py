@@ -8,6 +8,7 @@ from typing import Any
 
 from .. import _releases
 from .._joining import AsyncJoinable
+from .._versions import require_supported
 from ..errors import MIGRATE, VersionMismatch
 from ..models import (
     Child,
@@ -23,7 +24,7 @@ from ..words import State
 from .caller import Caller, Row
 
 OLDEST = "0001"
-"""The oldest release of the schema that has every function this client calls."""
+"""The oldest release of the schema that this client supports."""
 
 
 def _kept(row: Row) -> JobState:
@@ -114,8 +115,20 @@ class Looking(Caller):
         answer: str = await self._value(conn, "schema_version")
         return answer
 
+    async def min_client_version(self, *, conn: AsyncJoinable | None = None) -> str:
+        """Return the oldest package version that the schema supports, such as '0.1.0'.
+
+        Requires schema release 0002.
+        """
+        version: str = await self._value(conn, "min_client_version")
+        return version
+
     async def check(self, *, conn: AsyncJoinable | None = None) -> str:
-        """The release of the schema; VersionMismatch if this package doesn't fit it."""
+        """Return the schema's release, or raise VersionMismatch if this package cannot use it.
+
+        Accepts every release from 0001 to the package's own. Accepts a later release if its
+        `min_client_version` is not greater than the package's version.
+        """
         found, newest = await self.schema_version(conn=conn), _releases.path()[-1]
         if found < OLDEST:
             raise VersionMismatch(
@@ -123,8 +136,5 @@ class Looking(Caller):
                 hint=MIGRATE,
             )
         if found > newest:
-            raise VersionMismatch(
-                f'schema "{self.schema}" is at {found}, this package knows up to {newest}',
-                hint="Upgrade the package pgq_sql.",
-            )
+            require_supported(found, await self.min_client_version(conn=conn))
         return found
