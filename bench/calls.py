@@ -18,7 +18,8 @@ from server import Server
 
 DOCUMENT = {"id": 1, "t": 1234567890123, "to": "user@example.com", "k": "w"}
 STATEMENT = b"""\
-select * from "pgq_sql".enqueue(queue => %(queue)s::text, payload => %(payload)s::jsonb)"""
+select job_id, outcome from "pgq_sql".enqueue(queue => %(queue)s::text, \
+payload => %(payload)s::jsonb)"""
 """As the clients send it. psycopg prepares it when it has run five times, for all alike."""
 SLICE = 50
 """Calls in a turn: short against what disturbs a machine."""

@@ -23,6 +23,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import partial
+from textwrap import shorten
 from typing import Any, Protocol
 
 from . import _search_path
@@ -103,7 +104,14 @@ def execute(context: Any, statement: str) -> Any:
     """
     if context.as_sql:
         return context.impl.static_output(statement)
-    return context.bind.exec_driver_sql(statement, execution_options={"no_parameters": True})
+    from sqlalchemy.exc import StatementError
+
+    try:
+        return context.bind.exec_driver_sql(statement, execution_options={"no_parameters": True})
+    except StatementError as error:
+        # SQLAlchemy prints the statement after the message, and an upgrade has thousands of lines.
+        error.statement = shorten(statement, 200)
+        raise
 
 
 def _change(context: Any, schema: str, start: str, choose: Callable[[str], str]) -> None:

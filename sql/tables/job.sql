@@ -88,7 +88,7 @@ comment on column job.turn is
 comment on column job.awaited is
   'Whether others may wait for its end: whoever removes it lets them be looked at (_tie_up).';
 comment on column job.token is
-  'Raised by each claim, never lowered: the fence of the lease. Above epoch * 2^32.';
+  'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
 comment on column job.lease_until is 'End of the current lease; null: not claimed.';
 comment on column job.attempt is 'Runs begun and not given back; 1 in the first run.';
 comment on column job.worker is 'Label of the current claimant.';

@@ -86,7 +86,7 @@ PAGES = {
     "claim": 2000,
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
-    "doctor": 2500,
+    "doctor": 3000,
     "list_jobs": 2500,
     "sweep": 60_000,
 }

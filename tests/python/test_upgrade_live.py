@@ -136,6 +136,11 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
     wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
     blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
     blocker.commit()
+    if method != "pgq migrate":  # The application has chosen the isolation level.
+        with pytest.raises(AssertionError, match="overlaps a change of privileges") as failed:
+            upgrade.result()
+        assert "end $release$" not in str(failed.value)
+        upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
     upgrade.result()
     assert value(conn, "select state from get_job(31)") == "cancelled"
     assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"
@@ -227,10 +232,9 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
         pytest.param("select alter_queue('q', keep_done => '99 days')", None, 0, id="alter_queue"),
         pytest.param(CALLS["sweep"], "lock dead_job in share mode", 0, id="sweep"),
         pytest.param(CALLS["get_job"], None, 0, id="get_job"),
-        pytest.param(CALLS["list_jobs"], None, 0, id="list_jobs"),
-        pytest.param(
-            "select done_last_minute > 0 from queue_stats('q')", None, 0, id="queue_stats"
-        ),
+        # The old bodies of these two do not read done_job_legacy; docs/howto/upgrade.md says so.
+        pytest.param("select count(*) = 10 from list_jobs('q', n => 10)", None, 0, id="list_jobs"),
+        pytest.param("select ready > 0 from queue_stats('q')", None, 0, id="queue_stats"),
     ],
 )
 def test_call_in_progress_succeeds_after_the_upgrade(

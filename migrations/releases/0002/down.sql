@@ -3,9 +3,6 @@
 -- An older snapshot would miss history that was committed while this waited for its locks.
 do $$ begin perform _need_read_committed('a downgrade'); end $$;
 
-comment on column job.token is
-  'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
-
 do $$
 begin
   perform _lock_for_migration('{

@@ -11436,11 +11436,12 @@ language sql
 stable
 set search_path from current
 as $$
+  with granted as (select * from _granted_privileges())
   select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
   from (
     select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
       format('%s functions run as their owner for any role that can use the schema', count(*))
-    from _granted_privileges() g
+    from granted g
     where g.grantee = 0
       and g.privilege = 'EXECUTE'
       and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
@@ -11451,7 +11452,7 @@ as $$
     from (
       select * from _required_privileges()
       except
-      select g.grantee, g.object, g.privilege from _granted_privileges() g
+      select g.grantee, g.object, g.privilege from granted g
     ) m
     group by m.grantee
     union all
@@ -11495,7 +11496,8 @@ comment on function _repair is
 -- their hashes for doctor.
 --
 -- Locks:  as _sync_access_grants.
--- Raises: nothing.
+-- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
+--         catalog then shows that function twice.
 create or replace function _finish_release()
 returns void
 language plpgsql
@@ -11503,6 +11505,9 @@ volatile
 set search_path from current
 as $$
 begin
+  if exists (select from _routines() r group by r.signature having count(*) > 1) then
+    perform _need_read_committed('a migration that overlaps a change of privileges');
+  end if;
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then

@@ -5,8 +5,6 @@
 create sequence epoch minvalue 0;
 
 comment on sequence epoch is 'The high 32 bits of new tokens. Written by _start_epoch.';
-comment on column job.token is
-  'Raised by each claim, never lowered: the fence of the lease. Above epoch * 2^32.';
 
 do $$
 begin

@@ -2,7 +2,8 @@
 -- their hashes for doctor.
 --
 -- Locks:  as _sync_access_grants.
--- Raises: nothing.
+-- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
+--         catalog then shows that function twice.
 create or replace function _finish_release()
 returns void
 language plpgsql
@@ -10,6 +11,9 @@ volatile
 set search_path from current
 as $$
 begin
+  if exists (select from _routines() r group by r.signature having count(*) > 1) then
+    perform _need_read_committed('a migration that overlaps a change of privileges');
+  end if;
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then

@@ -8,11 +8,12 @@ language sql
 stable
 set search_path from current
 as $$
+  with granted as (select * from _granted_privileges())
   select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
   from (
     select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
       format('%s functions run as their owner for any role that can use the schema', count(*))
-    from _granted_privileges() g
+    from granted g
     where g.grantee = 0
       and g.privilege = 'EXECUTE'
       and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
@@ -23,7 +24,7 @@ as $$
     from (
       select * from _required_privileges()
       except
-      select g.grantee, g.object, g.privilege from _granted_privileges() g
+      select g.grantee, g.object, g.privilege from granted g
     ) m
     group by m.grantee
     union all
