@@ -15,6 +15,7 @@ from ._cli_base import FAILED, AsJson, Dsn, Schema, Yes, confirm, opened
 from ._cli_output import counted, print_json, print_table, progress
 from ._cli_values import dead_group, duration, integer
 from ._joining import Joinable
+from ._sync.isolation import queue_transaction
 from .client import Client
 from .models import Letter, Outcome, Swept
 from .words import DeadGroup, State
@@ -220,7 +221,7 @@ def _in_batches(
     with (
         progress(what, total, quiet=quiet) as show,
         client._borrow() as conn,
-        conn.transaction(),
+        queue_transaction(conn),
     ):
         while len(found) < total:
             size = min(total - len(found), BATCH)
@@ -372,7 +373,7 @@ def change(
     of: Sequence[Key], dsn: str, schema: str, method: str, **options: bool
 ) -> list[tuple[Key, Any]]:
     """What a method of the client answers for each; all of them, or none."""
-    with opened(dsn, schema, "admin") as client, client._borrow() as conn, conn.transaction():
+    with opened(dsn, schema, "admin") as client, client._borrow() as conn, queue_transaction(conn):
         # In one order, so that two of these do not wait for each other.
         call = partial(getattr(client, method), conn=conn, **options)
         answers = {each: call(each) for each in sorted(set(of))}

@@ -27,6 +27,7 @@ from ._cli_values import (
     json_object,
     json_value,
 )
+from ._sync.isolation import queue_transaction
 from .client import Client
 from .models import Outcome
 from .words import Backoff, DedupMode, OnDead
@@ -244,7 +245,7 @@ def _send(
     made: list[Outcome] = []
     plural = {"priority": "priorities", "delay": "delays", "run_at": "run_ats"}
     own = {plural.get(name, name): value for name, value in own.items() if value is not None}
-    with client._borrow() as conn, conn.transaction():
+    with client._borrow() as conn, queue_transaction(conn):
         for first in range(0, len(payloads), BATCH):
             batch = payloads[first : first + BATCH]
             each: dict[str, Any] = {name: [value] * len(batch) for name, value in own.items()}

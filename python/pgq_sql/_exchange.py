@@ -15,6 +15,7 @@ from ._looks import Source
 from ._schedules import Schedule, declare
 from ._settlements import Settlement, Verb
 from ._sync.caller import Row
+from ._sync.isolation import read_committed
 from ._watch import Patience
 from .client import Client
 from .errors import translated
@@ -121,6 +122,7 @@ class Exchange:
             translated(),
             self._client._borrow() as conn,
             self._patience.with_(conn, at_most),
+            read_committed(conn),
         ):
             yield conn
 

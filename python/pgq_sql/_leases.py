@@ -11,6 +11,7 @@ from typing import Protocol
 
 from ._jobs import HeldJob, claims
 from ._outage import Outage
+from ._sync.isolation import read_committed
 from ._watch import Patience, Unanswered, Watch
 from .client import Client
 from .models import Extension
@@ -154,7 +155,11 @@ class Leases:
     def _renew(self, jobs: Sequence[HeldJob], patience: float) -> None:
         sent_at = time.monotonic()
         try:
-            with self._client._borrow() as conn, self._patience.with_(conn, patience):
+            with (
+                self._client._borrow() as conn,
+                self._patience.with_(conn, patience),
+                read_committed(conn),
+            ):
                 answers = self._client.heartbeat_many(*claims(jobs), conn=conn)
         except Unanswered:
             self._find_the_stuck(jobs)

@@ -18,6 +18,7 @@ from psycopg.pq import ConnStatus
 from ._conninfo import Connection
 from ._log import log
 from ._outage import UNREACHABLE, Outage, one_line
+from ._sync.isolation import read_committed
 from ._watch import Patience
 from .client import Client
 from .errors import InvalidState, QueueNotFound
@@ -173,12 +174,17 @@ class _Session:
         """Take and leave idle locks until they are those of the queues to watch."""
         for name in self._held - wanted:
             self._held.discard(name)
-            with suppress(QueueNotFound, InvalidState), self._patience():
+            with (
+                suppress(QueueNotFound, InvalidState),
+                self._patience(),
+                read_committed(self._conn),
+            ):
                 self._owner._client.wait_end(name, conn=self._conn)
         for name in wanted - self._held:
             # Dropped meanwhile: the worker tells, and goes on polling.
             with suppress(QueueNotFound), self._patience():
-                channel = self._owner._client.wait_begin(name, conn=self._conn)
+                with read_committed(self._conn):
+                    channel = self._owner._client.wait_begin(name, conn=self._conn)
                 self._held.add(name)
                 if channel not in self._queues:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))

@@ -26,7 +26,9 @@ from .connections import (
     PoolConnections,
     Source,
     open_connection,
+    open_worker_connection,
 )
+from .isolation import read_committed
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -72,7 +74,8 @@ class Caller:
         What cannot be decoded is `Unreadable`.
         """
         twin = copy.copy(self)
-        twin._source = OwnConnections(self._source.connect, limit, guard=guard)
+        connect = partial(open_worker_connection, self._source)
+        twin._source = OwnConnections(connect, limit, guard=guard)
         twin._loaders = loaders(_json.tolerant(self._loads or _json.loads))
         return twin
 
@@ -117,6 +120,13 @@ class Caller:
     async def _run(
         self, conn: AsyncConnection[Any], text: bytes, values: dict[str, object]
     ) -> AsyncCursor[Row]:
+        """Run a statement on a borrowed connection, at READ COMMITTED."""
+        async with read_committed(conn):
+            return await self._send(conn, text, values)
+
+    async def _send(
+        self, conn: AsyncConnection[Any], text: bytes, values: dict[str, object]
+    ) -> AsyncCursor[Row]:
         return await self._cursor(conn).execute(text, values, binary=True)
 
     def _cursor(self, conn: AsyncConnection[Any]) -> AsyncCursor[Row]:
@@ -137,7 +147,7 @@ class Caller:
                 return await self._own_rows(text, values)
             theirs = async_joined(conn)
             if isinstance(theirs, AsyncConnection):
-                return await (await self._run(theirs, text, values)).fetchall()
+                return await (await self._send(theirs, text, values)).fetchall()
             return self._reader.rows(await theirs(text, texts(values)))
         except Exception as error:
             if (known := from_database(error)) is None:
@@ -145,9 +155,9 @@ class Caller:
             raise known from error
 
     async def _own_rows(self, text: bytes, values: dict[str, object]) -> list[Row]:
-        async with self._source.connection() as own:
+        async with self._source.connection() as own, read_committed(own):
             if not isinstance(own, OwnConnection):
-                return await (await self._run(own, text, values)).fetchall()
+                return await (await self._send(own, text, values)).fetchall()
             if own.calls is None:
                 own.calls = self._cursor(own)
             await own.calls.execute(text, values, binary=True)

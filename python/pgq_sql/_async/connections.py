@@ -18,6 +18,7 @@ from psycopg.pq import TransactionStatus
 
 from .._conninfo import AsyncPool, check_pool, complete, lives, of_pool
 from ..errors import InvalidState
+from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[AsyncConnection[Any]], AbstractContextManager[object]]
 """Put around what is asked on a new connection, which may never answer."""
@@ -55,14 +56,25 @@ async def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConne
     conn = await OwnConnection.connect(conninfo, autocommit=True)
     try:
         with guard(conn):
-            cursor = await conn.execute("select pg_backend_pid()")
-            (pid,) = await cursor.fetchone() or (None,)
+            session = await inspect_session(conn)
     except BaseException:
         await conn.close()
         raise
-    if pid != conn.info.backend_pid:
+    if session.behind_pooler:
         # A pooler: what one client prepares on a server's session, another would run by its name.
         conn.prepare_threshold = None
+    return conn
+
+
+async def open_worker_connection(source: Source, guard: Guard) -> OwnConnection:
+    """Open a connection that runs a worker's queue calls and never a handler's SQL."""
+    conn = await source.connect(guard)
+    try:
+        with guard(conn):
+            await set_session_default(conn)
+    except BaseException:
+        await conn.close()
+        raise
     return conn
 
 

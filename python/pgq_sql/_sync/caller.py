@@ -26,7 +26,9 @@ from .connections import (
     PoolConnections,
     Source,
     open_connection,
+    open_worker_connection,
 )
+from .isolation import read_committed
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -72,7 +74,8 @@ class Caller:
         What cannot be decoded is `Unreadable`.
         """
         twin = copy.copy(self)
-        twin._source = OwnConnections(self._source.connect, limit, guard=guard)
+        connect = partial(open_worker_connection, self._source)
+        twin._source = OwnConnections(connect, limit, guard=guard)
         twin._loaders = loaders(_json.tolerant(self._loads or _json.loads))
         return twin
 
@@ -113,6 +116,11 @@ class Caller:
         return self._run(conn, *self._statements.call(function, arguments))
 
     def _run(self, conn: Connection[Any], text: bytes, values: dict[str, object]) -> Cursor[Row]:
+        """Run a statement on a borrowed connection, at READ COMMITTED."""
+        with read_committed(conn):
+            return self._send(conn, text, values)
+
+    def _send(self, conn: Connection[Any], text: bytes, values: dict[str, object]) -> Cursor[Row]:
         return self._cursor(conn).execute(text, values, binary=True)
 
     def _cursor(self, conn: Connection[Any]) -> Cursor[Row]:
@@ -131,7 +139,7 @@ class Caller:
                 return self._own_rows(text, values)
             theirs = joined(conn)
             if isinstance(theirs, Connection):
-                return (self._run(theirs, text, values)).fetchall()
+                return (self._send(theirs, text, values)).fetchall()
             return self._reader.rows(theirs(text, texts(values)))
         except Exception as error:
             if (known := from_database(error)) is None:
@@ -139,9 +147,9 @@ class Caller:
             raise known from error
 
     def _own_rows(self, text: bytes, values: dict[str, object]) -> list[Row]:
-        with self._source.connection() as own:
+        with self._source.connection() as own, read_committed(own):
             if not isinstance(own, OwnConnection):
-                return (self._run(own, text, values)).fetchall()
+                return (self._send(own, text, values)).fetchall()
             if own.calls is None:
                 own.calls = self._cursor(own)
             own.calls.execute(text, values, binary=True)

@@ -17,6 +17,7 @@ from psycopg.pq import TransactionStatus
 
 from .._conninfo import Pool, check_pool, complete, lives, of_pool
 from ..errors import InvalidState
+from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[Connection[Any]], AbstractContextManager[object]]
 """Put around what is asked on a new connection, which may never answer."""
@@ -54,14 +55,25 @@ def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConnection:
     conn = OwnConnection.connect(conninfo, autocommit=True)
     try:
         with guard(conn):
-            cursor = conn.execute("select pg_backend_pid()")
-            (pid,) = cursor.fetchone() or (None,)
+            session = inspect_session(conn)
     except BaseException:
         conn.close()
         raise
-    if pid != conn.info.backend_pid:
+    if session.behind_pooler:
         # A pooler: what one client prepares on a server's session, another would run by its name.
         conn.prepare_threshold = None
+    return conn
+
+
+def open_worker_connection(source: Source, guard: Guard) -> OwnConnection:
+    """Open a connection that runs a worker's queue calls and never a handler's SQL."""
+    conn = source.connect(guard)
+    try:
+        with guard(conn):
+            set_session_default(conn)
+    except BaseException:
+        conn.close()
+        raise
     return conn
 
 
