@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import struct
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
 from psycopg.abc import AdaptContext, Buffer
 from psycopg.adapt import Loader
 from psycopg.postgres import types
 from psycopg.pq import Format
-
-from ._json import Loads
 
 EPOCH = datetime(2000, 1, 1, tzinfo=UTC)
 EARLIEST = datetime.min.replace(tzinfo=UTC)
@@ -52,30 +51,26 @@ def _instant(data: bytes) -> datetime:
         return EARLIEST if microseconds < 0 else LATEST
 
 
-def loaders(loads: Loads, codec: str = "utf-8") -> Loaders:
-    """The loaders for a client's cursors. `codec` is for texts of no connection."""
+def loaders(read_json: Callable[[bytes], object]) -> Loaders:
+    """The loaders for a client's cursors."""
 
     class JsonLoader(Loader):
         format = Format.BINARY
 
-        def __init__(self, oid: int, context: AdaptContext | None = None) -> None:
-            super().__init__(oid, context)
-            self._encoding = self.connection.info.encoding if self.connection else codec
-
         def load(self, data: Buffer) -> object:
             # The first byte is the version of jsonb's binary format.
-            return loads(bytes(data[1:]).decode(self._encoding))
+            return read_json(bytes(data[1:]))
 
     return [(types["jsonb"].oid, JsonLoader), (types["timestamptz"].oid, InstantLoader)]
 
 
-def text_loader(codec: str) -> type[Loader]:
-    """A loader of texts in that encoding, whatever the connection's, for want of one."""
+def text_loader(decode: Callable[[bytes], str]) -> type[Loader]:
+    """A loader that decodes text with the given function."""
 
     class TextLoader(Loader):
         format = Format.BINARY
 
         def load(self, data: Buffer) -> str:
-            return bytes(data).decode(codec)
+            return decode(bytes(data))
 
     return TextLoader

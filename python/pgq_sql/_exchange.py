@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -9,9 +10,12 @@ from dataclasses import dataclass, field
 
 import psycopg
 
+from ._charsets import UNMAPPED, can_store
 from ._conninfo import Connection
 from ._jobs import HeldJob, claims
+from ._log import note
 from ._looks import Source
+from ._records import server_encoding
 from ._schedules import Schedule, declare
 from ._settlements import Settlement, Verb
 from ._sync.caller import Row
@@ -165,12 +169,24 @@ class Exchange:
         ids, tokens = claims(one.job for one in group)
         arguments: dict[str, object] = {"job_ids": ids, "tokens": tokens}
         if verb == "ack" and any(one.result is not None for one in group):
+            self._drop_unstorable_results(group, server_encoding(conn))
             arguments["results"] = [one.result for one in group]
         if verb in ("retry", "dead_letter"):
             arguments["errors"] = [one.error for one in group]
         if verb in ("retry", "release"):
             arguments["delays"] = [one.delay for one in group]
         return self._client._execute(conn, f"{verb}_many", **arguments)
+
+    def _drop_unstorable_results(self, acks: Sequence[Settlement], encoding: str) -> None:
+        """Drop each result that the database's encoding cannot store: it would fail all acks."""
+        if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED):
+            return
+        for one in acks:
+            _, values = self._client._statements.call("ack", {"result": one.result})
+            if not can_store(str(values.get("result", "")), encoding):
+                message = ": its result is not kept: database encoding %s cannot store it"
+                note(logging.WARNING, one.job, message, encoding)
+                one.result = None
 
     def _claim(self, conn: Connection, ask: Ask) -> psycopg.Cursor[Row]:
         consumer = ask.source.consumer

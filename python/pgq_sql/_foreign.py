@@ -1,34 +1,21 @@
 """Calls through what is no connection of psycopg's: SQLAlchemy, Django, psycopg2, asyncpg.
 
-Arguments go as text, to be cast. Each row comes back as one bytea: a record in PostgreSQL's binary
-format, which tells the type of every column. psycopg's dumpers write the one and its loaders read
-the other. So all drivers take and give the same values, whatever is registered with them, and
-every call runs as the caller's library runs its own: in its transaction, logs and exceptions.
+The statements come from `_records`, so all drivers accept and return the same values, whatever
+adapters are registered with them. Every call uses the library's transaction, logs and exceptions.
 """
 
 from __future__ import annotations
 
-import codecs
 import re
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-import psycopg
-from psycopg import abc
-from psycopg.adapt import AdaptersMap, PyFormat, Transformer
-from psycopg.postgres import types
-from psycopg.pq import Format
+from ._records import ARGUMENT_OR_PERCENT, Texts
 
-from ._adapt import loaders, text_loader
-from ._json import Loads
-
-Texts = dict[str, str | None]
-Fetch: TypeAlias = Callable[[bytes, Texts], Sequence[Any]]
-"""Runs a statement of psycopg's style, and answers its records and their encoding."""
-AsyncFetch: TypeAlias = Callable[[bytes, Texts], Awaitable[Sequence[Any]]]
-
-_ARGUMENT_OR_PERCENT = re.compile(r"%(?:\((\w+)\)s|%)")
+Fetch: TypeAlias = Callable[[str, Texts], Sequence[Any]]
+"""Runs a statement of psycopg's style, and returns its rows."""
+AsyncFetch: TypeAlias = Callable[[str, Texts], Awaitable[Sequence[Any]]]
 
 # How the styles that PEP 249 and SQLAlchemy name write an argument, and a percent sign.
 _STYLES = {
@@ -38,61 +25,10 @@ _STYLES = {
 }
 
 
-def texts(values: Mapping[str, object]) -> Texts:
-    """The arguments as PostgreSQL reads them."""
-    transformer = Transformer()
-    return {name: _text(transformer, value) for name, value in values.items()}
-
-
-def _text(transformer: abc.Transformer, value: object) -> str | None:
-    data = None if value is None else transformer.get_dumper(value, PyFormat.TEXT).dump(value)
-    return None if data is None else bytes(data).decode()
-
-
-class Reader:
-    """Reads records, as the cursors of psycopg's connections do."""
-
-    def __init__(self, loads: Loads) -> None:
-        self._loads = loads
-        self._contexts: dict[str, _Context] = {}
-
-    def rows(self, fetched: Sequence[Any]) -> list[tuple[Any, ...]]:
-        """The rows in what a statement answered."""
-        if not fetched:
-            return []
-        encoding = fetched[0][1]
-        context = self._contexts.get(encoding)
-        if context is None:
-            context = self._contexts[encoding] = _Context(self._loads, encoding)
-        load = Transformer(context).get_loader(types["record"].oid, Format.BINARY).load
-        return [load(bytes(record)) for record, _ in fetched]
-
-
-class _Context:
-    """How to adapt where there is no connection."""
-
-    connection = None
-
-    def __init__(self, loads: Loads, encoding: str) -> None:
-        codec = _codec(encoding)
-        self.adapters = AdaptersMap(psycopg.adapters)
-        self.adapters.register_loader("text", text_loader(codec))
-        for oid, loader in loaders(loads, codec):
-            self.adapters.register_loader(oid, loader)
-
-
-def _codec(encoding: str) -> str:
-    if encoding == "SQL_ASCII":
-        # Whatever is stored; by far most often that.
-        return "utf-8"
-    # Python knows PostgreSQL's other names, but for these.
-    return codecs.lookup(encoding.replace("WIN", "cp").replace("KOI8", "koi8_")).name
-
-
 def through_cursor(cursor: Callable[[], Any]) -> Fetch:
     """Through psycopg2, or Django on any driver."""
 
-    def fetch(text: bytes, values: Texts) -> Sequence[Any]:
+    def fetch(text: str, values: Texts) -> Sequence[Any]:
         with cursor() as opened:
             opened.execute(*_in_style("pyformat", text, values))
             rows: Sequence[Any] = opened.fetchall()
@@ -104,7 +40,7 @@ def through_cursor(cursor: Callable[[], Any]) -> Fetch:
 def through_sqlalchemy(conn: Any) -> Fetch:
     """Through a SQLAlchemy Connection or Session, on any driver."""
 
-    def fetch(text: bytes, values: Texts) -> Sequence[Any]:
+    def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = conn.connection() if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         rows: Sequence[Any] = connection.exec_driver_sql(*call).all()
@@ -116,7 +52,7 @@ def through_sqlalchemy(conn: Any) -> Fetch:
 def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
     """Through a SQLAlchemy AsyncConnection or AsyncSession, on any driver."""
 
-    async def fetch(text: bytes, values: Texts) -> Sequence[Any]:
+    async def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = await conn.connection() if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         rows: Sequence[Any] = (await connection.exec_driver_sql(*call)).all()
@@ -128,7 +64,7 @@ def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
 def through_asyncpg(conn: Any) -> AsyncFetch:
     """Through asyncpg."""
 
-    async def fetch(text: bytes, values: Texts) -> Sequence[Any]:
+    async def fetch(text: str, values: Texts) -> Sequence[Any]:
         statement, arguments = _in_style("numeric_dollar", text, values)
         rows: Sequence[Any] = await conn.fetch(statement, *arguments)
         return rows
@@ -150,14 +86,14 @@ def _style(dialect: Any) -> str:
     return style
 
 
-def _in_style(style: str, text: bytes, values: Texts) -> tuple[str, Any]:
+def _in_style(style: str, text: str, values: Texts) -> tuple[str, Any]:
     statement, names = _rewritten(style, text)
     return statement, values if style == "pyformat" else tuple(values[name] for name in names)
 
 
 @lru_cache(maxsize=1024)
-def _rewritten(style: str, text: bytes) -> tuple[str, list[str]]:
-    """The statement in another style of arguments, with records for answers; its arguments."""
+def _rewritten(style: str, text: str) -> tuple[str, list[str]]:
+    """Return the statement in another parameter style, and the names of its arguments."""
     mark, percent = _STYLES[style]
     names: list[str] = []
 
@@ -165,10 +101,6 @@ def _rewritten(style: str, text: bytes) -> tuple[str, list[str]]:
         if found[0] == "%%":
             return percent
         names.append(found[1])
-        return f"cast({mark.format(name=found[1], number=len(names))} as text)"
+        return mark.format(name=found[1], number=len(names))
 
-    call = _ARGUMENT_OR_PERCENT.sub(rewrite, text.decode())
-    return (
-        "select pg_catalog.record_send(r), pg_catalog.pg_client_encoding()"  # noqa: S608
-        f" from ({call}) r"
-    ), names
+    return ARGUMENT_OR_PERCENT.sub(rewrite, text), names

@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from .errors import InvalidJson
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+
+# An escaped backslash, or consecutive escapes of non-ASCII characters.
+_ESCAPES = re.compile(r"\\\\|((?:\\u(?!00[0-7])[0-9a-fA-F]{4})+)")
 
 Dumps = Callable[[object], str | bytes]
 Loads = Callable[[str], object]
@@ -64,12 +68,18 @@ def checked(dumps: Dumps) -> Callable[[object], str]:
     def encode(value: object) -> str:
         text = dumps(value)
         if isinstance(text, bytes):
-            return text.decode()
-        if not _encodes(text):
+            text = text.decode()
+        elif not _encodes(text):
             raise InvalidJson("the encoder answered a lone surrogate")
-        return text
+        # A SQL_ASCII database rejects these escapes but accepts the characters themselves.
+        return _ESCAPES.sub(_unescape, text) if "\\u" in text else text
 
     return encode
+
+
+def _unescape(found: re.Match[str]) -> str:
+    text: str = json.loads(f'"{found[1]}"') if found[1] else found[0]
+    return text if _encodes(text) else found[0]
 
 
 def _stores(text: str) -> bool:

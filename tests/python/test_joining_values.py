@@ -16,9 +16,9 @@ from hypothesis import strategies as st
 import pgq_sql
 from joining import DRIVERS, Theirs, native, url
 from pgq_sql import AsyncClient, Client
-from pgq_sql._foreign import texts
 from pgq_sql._install import migrate
 from pgq_sql._joining import async_joined, joined
+from pgq_sql._records import as_records
 from pgq_sql._statements import TYPES
 
 ODD = "ä ' \" \\ \\' % %% %s %(queue)s :queue ::text $1 {,} NULL \n é😀"
@@ -44,7 +44,7 @@ def asked(one: Theirs, text: str, **values: object) -> list[Any]:
         rows: list[Any] = client._run(one.conn, text.encode(), values).fetchall()
         return rows
     through: Any = (async_joined if isinstance(client, AsyncClient) else joined)(one.conn)
-    found: list[Any] = client._reader.rows(one.wait(through(text.encode(), texts(values))))
+    found: list[Any] = client._reader.rows(one.wait(through(*as_records(text.encode(), values))))
     return found
 
 

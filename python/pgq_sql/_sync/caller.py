@@ -15,8 +15,9 @@ from psycopg.rows import tuple_row
 from .. import _json
 from .._adapt import loaders
 from .._conninfo import Pool, complete
-from .._foreign import Reader, texts
+from .._diagnostics import escaped, may_need_escaping
 from .._joining import Joinable, joined
+from .._records import Reader, as_records, is_utf8, server_encoding
 from .._statements import Statements
 from ..errors import Closed, from_database
 from .connections import (
@@ -32,6 +33,7 @@ from .isolation import read_committed
 
 Row: TypeAlias = tuple[Any, ...]
 
+SERVER_ENCODING = b"select pg_catalog.getdatabaseencoding()"
 
 LIMIT = 8
 """Connections of a client at a time; who wants more hands in a pool."""
@@ -51,14 +53,23 @@ class Caller:
         self.schema = schema
         self._conninfo, self._dumps, self._loads = conninfo, dumps, loads
         self._statements = Statements(schema, _json.checked(dumps) if dumps else _json.dumps)
-        self._loaders = loaders(loads or _json.loads)
-        self._reader = Reader(loads or _json.loads)
+        self._read_with(loads or _json.loads)
         self._source: Source = (
             OwnConnections(partial(open_connection, complete(conninfo)), LIMIT)
             if conninfo is None or isinstance(conninfo, str)
             else PoolConnections(conninfo)
         )
         self._closed = False
+
+    def _read_with(self, loads: _json.Loads, *, exact_json: bool = False) -> None:
+        self._loaders = loaders(lambda data: loads(data.decode()))
+        self._reader = Reader(loads, exact_json=exact_json)
+
+    def _tolerant(self) -> Self:
+        """A copy that returns `Unreadable` for JSON that it cannot decode."""
+        twin = copy.copy(self)
+        twin._read_with(_json.tolerant(self._loads or _json.loads), exact_json=True)
+        return twin
 
     def _twin(self, limit: int) -> Self:
         """The same with connections of its own, so many; a pool that was handed in is shared."""
@@ -73,10 +84,9 @@ class Caller:
 
         What cannot be decoded is `Unreadable`.
         """
-        twin = copy.copy(self)
+        twin = self._tolerant()
         connect = partial(open_worker_connection, self._source)
         twin._source = OwnConnections(connect, limit, guard=guard)
-        twin._loaders = loaders(_json.tolerant(self._loads or _json.loads))
         return twin
 
     def close(self) -> None:
@@ -121,7 +131,13 @@ class Caller:
             return self._send(conn, text, values)
 
     def _send(self, conn: Connection[Any], text: bytes, values: dict[str, object]) -> Cursor[Row]:
-        return self._cursor(conn).execute(text, values, binary=True)
+        if is_utf8(conn):
+            return self._cursor(conn).execute(text, values, binary=True)
+        statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
+        # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
+        codec = "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding
+        cursor = Cursor(conn, row_factory=self._reader.row_maker)
+        return cursor.execute(statement.encode(codec), arguments, binary=True)
 
     def _cursor(self, conn: Connection[Any]) -> Cursor[Row]:
         # Not conn.cursor(), which the caller's settings may have made something else.
@@ -140,7 +156,10 @@ class Caller:
             theirs = joined(conn)
             if isinstance(theirs, Connection):
                 return (self._send(theirs, text, values)).fetchall()
-            return self._reader.rows(theirs(text, texts(values)))
+            if may_need_escaping(values):
+                ((encoding,),) = self._reader.rows(theirs(*as_records(SERVER_ENCODING, {})))
+                values = escaped(values, encoding)
+            return self._reader.rows(theirs(*as_records(text, values)))
         except Exception as error:
             if (known := from_database(error)) is None:
                 raise
@@ -148,7 +167,7 @@ class Caller:
 
     def _own_rows(self, text: bytes, values: dict[str, object]) -> list[Row]:
         with self._source.connection() as own, read_committed(own):
-            if not isinstance(own, OwnConnection):
+            if not isinstance(own, OwnConnection) or not is_utf8(own):
                 return (self._send(own, text, values)).fetchall()
             if own.calls is None:
                 own.calls = self._cursor(own)

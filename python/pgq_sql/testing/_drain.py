@@ -16,7 +16,7 @@ from .._leases import Leases
 from .._looks import Source
 from .._outage import Outage
 from .._outcomes import TOO_LARGE, outcome
-from .._settlements import DeadLetter, Retry, Settlement, Snooze, ended, failed
+from .._settlements import DeadLetter, Retry, Settlement, Snooze, ended, failed, unreadable
 from .._tasks import AsyncBatch, AsyncHandlers, AsyncRunningJob
 from .._watch import Patience, Watch
 from ..client import AsyncClient, Client
@@ -186,12 +186,17 @@ class _Bench:
         self._watch = Watch()
         patience = Patience(self._watch)
         make_job = partial(job_kind, _hand=Hand(transactions, patience))
-        self._exchange = Exchange(self._client, worker.worker, make_job, patience)
+        self._exchange = Exchange(self._client._tolerant(), worker.worker, make_job, patience)
         # A handler may stop at a breakpoint for longer than its lease.
         self._leases = Leases(self._client, Outage(log, self._watch), self, self._watch, patience)
 
     def claim(self) -> HeldJob | None:
         """The next job to run; None: it is enough."""
+        while (job := self._next()) is not None and (failure := unreadable(job)) is not None:
+            self.end(failure)
+        return job
+
+    def _next(self) -> HeldJob | None:
         if len(self.runs) == self._limit:
             return None
         job = self._ready()
