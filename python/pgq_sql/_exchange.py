@@ -23,7 +23,6 @@ from ._sync.isolation import read_committed
 from ._watch import Patience
 from .client import Client
 from .errors import translated
-from .models import JOB_COLUMNS
 
 DUE_IN = """\
 select extract(epoch from
@@ -155,9 +154,7 @@ class Exchange:
         if acks:
             _answer(acks, next(rest))
         for ask, count in zip(asks, calls, strict=True):
-            ask.runs = [
-                [self._make_job(*row[:JOB_COLUMNS]) for row in next(rest)] for _ in range(count)
-            ]
+            ask.runs = [[self._make_job(*row) for row in next(rest)] for _ in range(count)]
             ask.answered = True
         for ask in asks:
             if ask.due:

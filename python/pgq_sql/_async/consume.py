@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 from .._joining import AsyncJoinable
-from ..models import JOB_COLUMNS, Extension, Heartbeat, Job, Outcome
+from ..models import Extension, Heartbeat, Job, Outcome
 from ..words import Acked, Dead, Released, Retried
 from .caller import Caller
 
@@ -32,7 +32,7 @@ class Consuming(Caller):
             n=n,
             visibility_timeout=visibility_timeout,
         )
-        return [Job(*row[:JOB_COLUMNS]) for row in rows]
+        return [Job(*row) for row in rows]
 
     async def claim_group(
         self,
@@ -52,7 +52,7 @@ class Consuming(Caller):
             n=n,
             visibility_timeout=visibility_timeout,
         )
-        return [Job(*row[:JOB_COLUMNS]) for row in rows]
+        return [Job(*row) for row in rows]
 
     async def ack(
         self, job_id: int, token: int, result: object = None, *, conn: AsyncJoinable | None = None
@@ -205,7 +205,7 @@ class Consuming(Caller):
 
     async def pop(self, queue: str, n: int = 1, *, conn: AsyncJoinable | None = None) -> list[Job]:
         """Take up to `n` ready jobs and end them at once: each runs at most once."""
-        return [Job(*row[:JOB_COLUMNS]) for row in await self._rows(conn, "pop", queue=queue, n=n)]
+        return [Job(*row) for row in await self._rows(conn, "pop", queue=queue, n=n)]
 
     # Wait: for a loop of one's own; `Worker` does all this.
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 from .._joining import Joinable
-from ..models import JOB_COLUMNS, Extension, Heartbeat, Job, Outcome
+from ..models import Extension, Heartbeat, Job, Outcome
 from ..words import Acked, Dead, Released, Retried
 from .caller import Caller
 
@@ -32,7 +32,7 @@ class Consuming(Caller):
             n=n,
             visibility_timeout=visibility_timeout,
         )
-        return [Job(*row[:JOB_COLUMNS]) for row in rows]
+        return [Job(*row) for row in rows]
 
     def claim_group(
         self,
@@ -52,7 +52,7 @@ class Consuming(Caller):
             n=n,
             visibility_timeout=visibility_timeout,
         )
-        return [Job(*row[:JOB_COLUMNS]) for row in rows]
+        return [Job(*row) for row in rows]
 
     def ack(
         self, job_id: int, token: int, result: object = None, *, conn: Joinable | None = None
@@ -199,7 +199,7 @@ class Consuming(Caller):
 
     def pop(self, queue: str, n: int = 1, *, conn: Joinable | None = None) -> list[Job]:
         """Take up to `n` ready jobs and end them at once: each runs at most once."""
-        return [Job(*row[:JOB_COLUMNS]) for row in self._rows(conn, "pop", queue=queue, n=n)]
+        return [Job(*row) for row in self._rows(conn, "pop", queue=queue, n=n)]
 
     # Wait: for a loop of one's own; `Worker` does all this.
 
