@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -39,10 +39,6 @@ class Job:
     parent_id: int | None
     children: int | None
     """How many children it has had, if all have ended: see `child_results`. Else None."""
-
-
-JOB_COLUMNS = len(fields(Job))
-"""A later schema may answer more of them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,10 +166,6 @@ class JobState:
     reason: str | None
     """Why it is dead."""
     ended_at: datetime | None
-
-
-KEPT_COLUMNS = len(fields(JobState))
-"""A later schema may answer more of them."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from dataclasses import fields
 from datetime import timedelta
 
 import psycopg
@@ -18,12 +19,12 @@ from pgq_sql import (
     AsyncWorker,
     Client,
     Closed,
+    Job,
     LeaseLost,
     Report,
     RunningJob,
     Worker,
 )
-from pgq_sql.models import JOB_COLUMNS
 from servers import Connection
 from test_concurrency import scalar
 from working import PATIENCE
@@ -174,7 +175,7 @@ def test_as_many_at_once_as_there_are_threads(client: Client, conn: Connection) 
 
 
 def test_outside_of_a_worker() -> None:
-    job = RunningJob(*[None] * JOB_COLUMNS)  # type: ignore[arg-type]
+    job = RunningJob(*[None] * len(fields(Job)))  # type: ignore[arg-type]
     with pytest.raises(Closed), job.transaction():
         pass
     with pytest.raises(Closed):
