@@ -21,7 +21,13 @@ declare
     where n.nspname = current_schema()
       and x.privilege_type = o.privilege
       and x.grantee <> n.nspowner
-      and not (x.grantee = 0 and o.privilege = 'EXECUTE'));
+      and not (o.privilege = 'EXECUTE' and (x.grantee = 0 or x.grantee in (
+        select b.grantee
+        from pg_proc p
+        cross join lateral aclexplode(p.proacl) b
+        where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+          and p.proname ~ '^_'
+          and p.proname <> '_now'))));
   statement text;
 begin
   perform _finish_release();

@@ -337,8 +337,8 @@ def sweep(
             counts = {one.task: one.count for one in client.sweep(n)}
             done = {task: done.get(task, 0) + count for task, count in counts.items()}
             show(sum(done.values()))
-            # Below the limit of one queue: then no queue came up against it.
-            if not until_done or max(counts.values()) < max(n, 1):
+            # A count below n means that no queue reached the limit. History counts days, not rows.
+            if not until_done or (max(counts.values()) < max(n, 1) and not counts["history"]):
                 break
     found = [Swept(task, count) for task, count in done.items()]
     if as_json:

@@ -1,8 +1,8 @@
 -- done_job: finished and cancelled jobs of queues that keep history. Rows are never updated.
 --
 -- keep_until is the time at which the job ended plus the queue's keep_done at enqueue. The set of
--- partitions is fixed (done_job_expiring, done_job_forever): a table created at run time would stop
--- logical replicas and fire DDL event triggers.
+-- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would
+-- stop logical replicas and fire DDL event triggers.
 --
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
 create table done_job (

@@ -46,7 +46,7 @@ BOUNDS = {
 }
 NOTHING: Mapping[str, tuple[str, ...]] = {}
 # The partitions of history count as one table.
-PART = re.compile(r"^done_job_(ring_\d+|long|forever|legacy)(?=_|$)")
+PART = re.compile(r"^done_job_(ring_\d+|long|permanent|legacy)(?=_|$)")
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ import pytest
 
 from interleaving import CLOCK
 from pgq_sql import _install
+from ways import pgq
 
 CLAIM = "select payload from pgq_sql.claim('q', 'w')"
 HISTORY = "select count from pgq_sql.sweep() where task = 'history'"
@@ -41,6 +42,33 @@ def test_a_locked_table_does_not_block_a_claim(conn, connect, due):
     conn.execute("set statement_timeout = '10 s'")
     assert conn.execute(CLAIM).fetchall() == [("ready",)]
     assert "lock timeout" in due[0]
+
+
+@pytest.mark.maintenance_may_fail
+def test_leases_are_recovered_while_other_maintenance_fails(conn, connect, due):
+    conn.execute("""
+        create or replace function pgq_sql._now() returns timestamptz
+          return current_setting('test.now')::timestamptz;
+        set test.now = '2100-01-01 00:00'""")
+    assert conn.execute(CLAIM).fetchall() == [("ready",)]
+    connect(autocommit=False).execute("lock table pgq_sql.dead_job")
+    claimed = []
+    for second in ("00.5", "00.8", "01.1"):
+        conn.execute(f"set test.now = '2100-01-01 00:01:{second}'")
+        claimed += conn.execute(CLAIM).fetchall()
+    assert ("ready",) in claimed
+    assert len(due) == 1
+
+
+def test_sweep_until_done_removes_all_expired_history(database, conn):
+    conn.execute("""
+        insert into pgq_sql.done_job (id, queue_id, priority, outcome, run_at, enqueued_at,
+          settings, token, attempt, payload, done_at, keep_until)
+        select i, 1, 0, 'acked', now(), now(), 1, 1, 1, '1', '2001-01-01',
+          case i when 0 then date '2100-01-01' else '2002-01-01' end
+        from generate_series(0, 100001) i""")
+    pgq(database, "sweep", "--until-done")
+    assert conn.execute("select id from pgq_sql.done_job").fetchall() == [(0,)]
 
 
 @pytest.mark.parametrize("written_by", ["0001", "head"])

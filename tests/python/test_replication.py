@@ -32,6 +32,13 @@ select count(*) from sweep();
 """
 """Updates and deletes in the tables without a primary key, and history for a new day."""
 
+KEPT_FOREVER = """
+insert into done_job (id, queue_id, priority, outcome, run_at, enqueued_at, settings, token,
+  attempt, payload, done_at, keep_until)
+values (-txid_current(), 1, 0, 'acked', now(), now(), 1, 1, 1, '{}', now(), 'infinity')
+"""
+"""Inserted directly, because keep_done can be infinite only from PostgreSQL 17 on."""
+
 SEQUENCES: LiteralString = """
 select format('select setval(%L, %s)', format('%I.%I', schemaname, sequencename), last_value)
 from pg_sequences where schemaname = 'pgq_sql' and last_value is not null
@@ -72,8 +79,12 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         copy_schema(bindir, server.dsn(old), server.dsn(new))
         subscribe(there, here, server.dsn(old), via_root)
         try:
+            conn.execute("select revoke_access(%s, 'worker')", [worker])
+            catch_up(there, here)
             for name in (new, old):
                 _install.migrate(server.dsn(name, server.owner))
+                conn.execute(KEPT_FOREVER)
+            conn.execute("select grant_access(%s, 'worker')", [worker])
             here.execute(
                 f"alter subscription moving refresh publication with (copy_data = {not via_root})"
             )
@@ -82,6 +93,9 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         finally:
             here.execute("drop subscription moving")
         same_rows(moved, conn)
+        for table in ("done_job", "done_job_legacy"):
+            moved.execute(f"delete from pgq_sql.{table} where id < 0")
+        _install.migrate(server.dsn(new, server.owner))
         for (statement,) in conn.execute(SEQUENCES).fetchall():
             moved.execute(statement)
         goes_on(moved, server.dsn(new, worker, password), before)

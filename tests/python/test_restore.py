@@ -181,3 +181,27 @@ def test_revoke_access_keeps_earlier_read_grants(conn, as_role):
     for source in ("dead_jobs", "get_job(1)", "sweep()"):
         with pytest.raises(psycopg.errors.InsufficientPrivilege):
             reader.execute(f"select * from pgq_sql.{source}")
+
+
+def test_default_privileges_on_functions_do_not_expose_payloads(target, empty_database, role):
+    name = login(role())[0]
+    target.execute(f"alter default privileges grant execute on functions to {name}")
+    can_read = "select has_function_privilege(%s, 'pgq_sql.list_jobs'::regproc, 'execute')"
+    for release in ("0001", NEWEST):
+        _install.migrate(empty_database, to=release)
+        assert target.execute(can_read, [name]).fetchone() == (False,)
+
+
+def test_a_restore_follows_a_renamed_role(database, conn, admin, as_role, role, dump):
+    first, second = as_role("admin").info.user, login(role())[0]
+    admin.execute(f"""
+        alter role {first} rename to {first}_;
+        alter role {second} rename to {first};
+        alter role {first}_ rename to {second}""")
+    dump(database)(database, "--clean", "--if-exists", "-1")
+    _install.migrate(database)
+    can_purge = "select has_function_privilege(%s, 'pgq_sql.purge_queue(text)', 'execute')"
+    assert [conn.execute(can_purge, [name]).fetchone()[0] for name in (first, second)] == [
+        False,
+        True,
+    ]

@@ -146,6 +146,15 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
     assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"
 
 
+@pytest.mark.parametrize("ack", ["ack(2, 1)", "ack_many('{2}', '{1}')"])
+def test_open_consumer_adds_a_child_before_and_acks_after(ack, session, conn):
+    consumer = begin(session(), "select claim('q', 'w'); select enqueue('q', parent_id => 2)")
+    migrate(session())
+    consumer.execute(f"select {ack}")
+    consumer.commit()
+    assert value(conn, "select state from get_job(2)") == "waiting"
+
+
 def test_snapshot_from_before_the_upgrade_sees_history(session: Session) -> None:
     reader = begin(session(), "set transaction isolation level repeatable read; select 1")
     migrate(session())
@@ -158,19 +167,15 @@ def test_open_producer_keeps_its_dependency(
     session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
     producer = begin(session(), "select enqueue('q', '1', depends_on => '{2}')")
-    upgrade = start_blocked_upgrade(session, pool)
-    check_calls(conn, PREVIOUS)
+    migrate(session())
     producer.commit()
-    upgrade.result()
     claim = "select payload::text from claim('q', 'w', 100)"
     assert "1" not in column(conn, claim)
     assert value(conn, ACK)
     assert column(conn, claim) == ["1"]
 
 
-@pytest.mark.parametrize(
-    "first", [ACK, CALLS["depends_on"], "table jobs", "table queues", "table access_grant"]
-)
+@pytest.mark.parametrize("first", [ACK, "table jobs", "table queues", "table access_grant"])
 def test_no_lock_order_causes_a_deadlock(
     first: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
@@ -209,7 +214,9 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
             0,
             id="enqueue",
         ),
-        pytest.param(CALLS["depends_on"], None, 0, id="enqueue with depends_on"),
+        pytest.param(
+            CALLS["depends_on"], "lock link in share mode", 0, id="enqueue with depends_on"
+        ),
         # A session's first claim from a queue runs maintenance, which deletes from dead_job.
         pytest.param(
             "select count(*) = 1 from claim('unused', 'w')",

@@ -14,6 +14,7 @@ begin
 end $$;
 
 do $$ begin perform _sync_access_grants(); end $$;
+delete from access_grant a where to_regrole(a.role) is null;
 alter table access_grant
   alter column role type regrole using role::regrole,
   drop column role_oid,
@@ -22,21 +23,21 @@ alter table access_grant
 
 -- History goes back into daily partitions: the legacy tables are attached, other rows are copied.
 alter table done_job detach partition done_job_expiring;
-alter table done_job detach partition done_job_forever;
-alter table done_job_forever rename to done_job_forever_0002;
-alter table done_job_forever_0002 drop constraint done_job_forever_pkey;
-drop index done_job_forever_queue_id_done_at_idx;
+alter table done_job detach partition done_job_permanent;
 alter table done_job add primary key (id, keep_until), replica identity default;
-
-create table done_job_forever partition of done_job for values from ('infinity') to (maxvalue);
-
-comment on table done_job_forever is 'History that is kept forever.';
 
 do $$
 declare
   day text;
   part text;
 begin
+  if to_regclass(format('%I.done_job_forever', current_schema())) is null then
+    create table done_job_forever partition of done_job for values from ('infinity') to (maxvalue);
+    comment on table done_job_forever is 'History that is kept forever.';
+  else
+    alter table done_job_forever no inherit done_job_legacy;
+    alter table done_job attach partition done_job_forever for values from ('infinity') to (maxvalue);
+  end if;
   for day in
     select right(c.relname, 8)
     from pg_inherits i
@@ -57,7 +58,7 @@ begin
 end $$;
 
 insert into done_job
-table done_job_expiring union all table done_job_forever_0002 union all table done_job_legacy;
+table done_job_expiring union all table done_job_permanent union all table done_job_legacy;
 
 do $$
 declare
@@ -129,13 +130,7 @@ begin
 end
 $$;
 
-do $$
-begin
-  if to_regclass('done_job_legacy_forever') is not null then
-    drop table done_job_legacy_forever;
-  end if;
-end $$;
-drop table done_job_expiring, done_job_forever_0002, done_job_legacy;
+drop table done_job_expiring, done_job_permanent, done_job_legacy;
 drop sequence epoch;
 drop function _capability_privileges;
 drop function _check_caller;
@@ -153,6 +148,7 @@ drop function _revoke_reads;
 drop function _role_capabilities;
 drop function _setting_name;
 drop function _start_epoch;
+drop function _sweep_lanes;
 drop function _sync_access_grants;
 drop function min_client_version;
 drop function raise_epoch;

@@ -1025,11 +1025,13 @@ comment on function _ours is 'Whether this transaction has written a row. Privat
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A setting that is local to the transaction: a rolled-back savepoint undoes it too.
+--         A transaction that began under release 0001 may have ids in that release's setting.
 create or replace function _unmarked()
 returns bigint[]
 language sql
 stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
+  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
 
 comment on function _unmarked is 'Jobs that this transaction is to mark at its commit. Private.';
 
@@ -2865,6 +2867,66 @@ $$;
 
 comment on function _bury_expired is 'Makes expired jobs dead; answers how many. Private.';
 
+-- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
+--
+-- Locks:  as _sweep_lane.
+-- Raises: nothing.
+-- Notes:  Handles at most n jobs in each lane that is due, or with `whole` in every lane.
+create or replace function _sweep_lanes(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  for lane in
+    select l.id
+    from (
+      select distinct i.id from lane i
+      where i.id between _sweep_lanes.queue_id << 16 and (_sweep_lanes.queue_id << 16) + 65535
+    ) l
+    left join lateral (
+      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
+      from mark k where k.lane_id = l.id order by k.seq desc limit 1
+    ) m on true
+    where whole
+      or ((m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour')
+      or cardinality(_lapsed(l.id, m.head, m.head_id, 100)) > 0
+    order by l.id desc
+  loop
+    swept := _sweep_lane(lane, n, whole);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+  end loop;
+  if recovered + late > 0 then
+    perform _wake(queue_id);
+  end if;
+end
+$$;
+
+comment on function _sweep_lanes is
+  'Sweeps the lanes of a queue; returns counts per kind. Private.';
+
 -- _sweep_queue: housekeeping of one queue, bounded: its lanes, its dead jobs past keep_dead, and
 -- expired jobs of any queue.
 --
@@ -2896,36 +2958,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  lane bigint;
-  swept record;
   ids bigint[];
   target queue;
 begin
-  recovered := 0::bigint;
-  exhausted := 0::bigint;
-  late := 0::bigint;
-  for lane in
-    select l.id
-    from (
-      select distinct i.id from lane i
-      where i.id between _sweep_queue.queue_id << 16 and (_sweep_queue.queue_id << 16) + 65535
-    ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on true
-    where whole
-      or ((m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour')
-      or cardinality(_lapsed(l.id, m.head, m.head_id, 100)) > 0
-    order by l.id desc
-  loop
-    swept := _sweep_lane(lane, n, whole);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-  end loop;
-
+  select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
   expired := _bury_expired(n, whole);
 
   select * into target
@@ -2955,9 +2991,6 @@ begin
     perform _seek_places(target, n);
   end if;
   stranded := _pick_up(queue_id, n);
-  if recovered + late > 0 then
-    perform _wake(queue_id);
-  end if;
 end
 $$;
 
@@ -3025,8 +3058,9 @@ comment on function _stands_still is
 --
 -- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
 --         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing. A step that fails, or waits 250 ms for a lock, is rolled back and the claim goes
---         on. The session gets a warning, at most once a second; sweep raises the error itself.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim goes
+--         on. Leases are still recovered if possible. The session gets a warning and skips
+--         maintenance for a second; sweep raises the error itself.
 -- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
 --         they are in the way: they would hide leases that ran out. So a job whose claimant died
 --         comes back with the first claim after its lease, however long nobody has claimed. Each
@@ -3044,13 +3078,14 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
-set lock_timeout = '250 ms'
+set lock_timeout = '100 ms'
 as $$
 declare
   clock constant timestamptz := _now();
   before constant double precision := _tended(queue_id);
   until constant double precision := date_part('epoch', clock) + 0.05;
   tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
   target queue;
   failure text;
 begin
@@ -3058,7 +3093,9 @@ begin
     perform _enter_timeline();
   end if;
   perform set_config(tended, until::text, false);
-  if current_setting('transaction_isolation') <> 'read committed' then
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
     return;
   end if;
   begin
@@ -3087,6 +3124,11 @@ begin
       perform _sweep_queue(queue_id, 1000);
     exception when others then
       failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
     end;
     begin
       perform _fire_schedules(100, queue_id);
@@ -3095,7 +3137,8 @@ begin
     end;
     perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
   end if;
-  if failure is not null and floor(before) <> floor(until) then
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
@@ -4352,7 +4395,8 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] := _unmarked();
+  before constant bigint[] :=
+    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
 begin
   if job_id = any (before) then
     return false;
@@ -7481,7 +7525,9 @@ declare
   fences bigint[] := tokens;
   words jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
-  linking constant text := nullif(current_setting(_setting_name('links'), true), '');
+  linking constant text := coalesce(
+    nullif(current_setting(_setting_name('links'), true), ''),
+    nullif(current_setting('pgq_sql.links', true), ''));
   done bigint[];
   done_tokens bigint[];
   ended job[];
@@ -7607,7 +7653,8 @@ begin
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
     when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), '')) > 0 then array[j]
+      nullif(current_setting(_setting_name('links'), true), ''),
+      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
     end
   into parent, ended;
   if found then
@@ -10947,6 +10994,9 @@ comment on function _capabilities is
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
 create or replace function _role_capabilities()
 returns table (grantee oid, capability text)
 language sql
@@ -10956,7 +11006,11 @@ as $$
   select r.oid, a.capability
   from access_grant a
   join pg_roles r on r.oid = to_regrole(a.role)
-  where a.role_oid = r.oid or a.table_oid is distinct from a.tableoid
+  join pg_proc p on p.oid = to_regproc('schema_version')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
 $$;
 
 comment on function _role_capabilities is
@@ -10996,8 +11050,9 @@ comment on function _capability_privileges is
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
---         that a DBA may grant directly. EXECUTE for PUBLIC is never one of them, because
---         PostgreSQL grants it by default.
+--         that a DBA may grant directly. EXECUTE is not one of them for PUBLIC, or for a role that
+--         can execute private functions: it then comes from a default or from a grant on all
+--         functions, which was not meant to expose payloads.
 create or replace function _granted_privileges()
 returns table (grantee oid, object text, privilege text, reads boolean)
 language sql
@@ -11006,8 +11061,17 @@ set search_path from current
 set quote_all_identifiers = off
 set jit = off
 as $$
+  with blanket as materialized (
+    select b.grantee
+    from pg_proc p
+    cross join lateral aclexplode(p.proacl) b
+    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+      and p.proname ~ '^_'
+      and p.proname <> '_now'
+  )
   select x.grantee, o.object, x.privilege_type,
-    x.privilege_type = o.read_privilege and not (x.grantee = 0 and x.privilege_type = 'EXECUTE')
+    x.privilege_type = o.read_privilege
+      and not (x.privilege_type = 'EXECUTE' and (x.grantee = 0 or x.grantee in (table blanket)))
   from pg_namespace n
   cross join lateral (
     select format('function %s', p.oid::regprocedure), p.proowner,
@@ -11050,6 +11114,25 @@ $$;
 comment on function _required_privileges is
   'Returns the privileges that the recorded capabilities call for. Private.';
 
+-- _is_subscriber: returns whether this installation receives its rows by logical replication.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A migration on a subscriber must not insert rows that the publisher will send, or drop
+--         tables that the publisher still writes to. Either would stop the replication.
+create or replace function _is_subscriber()
+returns boolean
+language sql
+stable
+set search_path from current
+as $$
+  select exists (
+    select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass))
+$$;
+
+comment on function _is_subscriber is
+  'Returns whether this installation receives its rows by logical replication. Private.';
+
 -- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
 --
 -- Locks:  access_grant against other writers.
@@ -11067,6 +11150,9 @@ set jit = off
 as $$
 begin
   lock table access_grant in share row exclusive mode;
+  if _is_subscriber() then
+    return;
+  end if;
   delete from access_grant a
   where not exists (
     select from _role_capabilities() r
@@ -11321,12 +11407,12 @@ begin
   perform _check_access(role, capability);
   perform _sync_access_grants();
   delete from access_grant a
-  where a.role_oid = to_regrole(quote_ident(revoke_access.role))
+  where to_regrole(a.role) = to_regrole(quote_ident(revoke_access.role))
     and a.capability = revoke_access.capability
   returning a.* into revoked;
   perform _apply_grants();
   if revoked.role is not null then
-    perform _revoke_reads(revoked.role_oid, capability, revoked.prior_grants);
+    perform _revoke_reads(to_regrole(revoked.role), capability, revoked.prior_grants);
   end if;
 end
 $$;
@@ -11359,25 +11445,6 @@ end
 $$;
 
 comment on function _routines is 'The functions as they are now, hashed. Private.';
-
--- _is_subscriber: returns whether this installation receives its rows by logical replication.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A migration on a subscriber must not insert rows that the publisher will send, or drop
---         tables that the publisher still writes to. Either would stop the replication.
-create or replace function _is_subscriber()
-returns boolean
-language sql
-stable
-set search_path from current
-as $$
-  select exists (
-    select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass))
-$$;
-
-comment on function _is_subscriber is
-  'Returns whether this installation receives its rows by logical replication. Private.';
 
 -- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
 --

@@ -15,8 +15,7 @@ begin
     (select max(token) >> 32 from dead_job)));
 end $$;
 
--- Table job stays writable. Table link is locked because a transaction that has written to it keeps
--- state in a session setting, which this release renames.
+-- Table job stays writable, so open producers and consumers do not delay the upgrade.
 do $$
 begin
   perform _lock_for_migration('{
@@ -24,7 +23,7 @@ begin
     {schedule, access share}, {subscription, access share}, {access_grant, access exclusive},
     {queues, view}, {subscriptions, view}, {dedup_keys, view}, {schedules, view},
     {all_jobs, view}, {jobs, view}, {dead_jobs, view}, {done_jobs, view},
-    {link, share}, {done_job, access exclusive}}');
+    {done_job, access exclusive}}');
 end $$;
 
 create or replace function _link_committed()
@@ -58,11 +57,6 @@ comment on column access_grant.prior_grants is
   'Objects that the role could already read by a plain GRANT. revoke_access leaves those alone.';
 
 -- The existing history partitions become children of done_job_legacy; their rows are not read.
-alter table done_job_forever rename to done_job_legacy_forever;
-alter index done_job_forever_pkey rename to done_job_legacy_forever_pkey;
-alter index done_job_forever_queue_id_done_at_idx
-  rename to done_job_legacy_forever_queue_id_done_at_idx;
-
 create table done_job_legacy (like done_job including indexes);
 comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
 
@@ -78,12 +72,12 @@ end $$;
 
 alter table done_job drop constraint done_job_pkey, replica identity full;
 
-create table done_job_forever partition of done_job (primary key (id, keep_until))
+create table done_job_permanent partition of done_job (primary key (id, keep_until))
 for values from ('infinity') to (maxvalue);
 
-alter table done_job_forever replica identity full;
+alter table done_job_permanent replica identity full;
 
-comment on table done_job_forever is 'History that is kept forever.';
+comment on table done_job_permanent is 'History that is kept forever.';
 
 create table done_job_expiring partition of done_job
 for values from (minvalue) to ('infinity')

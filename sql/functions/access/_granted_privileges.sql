@@ -3,8 +3,9 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  object is written as GRANT expects it. Grantee 0 is PUBLIC. reads marks the privileges
---         that a DBA may grant directly. EXECUTE for PUBLIC is never one of them, because
---         PostgreSQL grants it by default.
+--         that a DBA may grant directly. EXECUTE is not one of them for PUBLIC, or for a role that
+--         can execute private functions: it then comes from a default or from a grant on all
+--         functions, which was not meant to expose payloads.
 create or replace function _granted_privileges()
 returns table (grantee oid, object text, privilege text, reads boolean)
 language sql
@@ -13,8 +14,17 @@ set search_path from current
 set quote_all_identifiers = off
 set jit = off
 as $$
+  with blanket as materialized (
+    select b.grantee
+    from pg_proc p
+    cross join lateral aclexplode(p.proacl) b
+    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+      and p.proname ~ '^_'
+      and p.proname <> '_now'
+  )
   select x.grantee, o.object, x.privilege_type,
-    x.privilege_type = o.read_privilege and not (x.grantee = 0 and x.privilege_type = 'EXECUTE')
+    x.privilege_type = o.read_privilege
+      and not (x.privilege_type = 'EXECUTE' and (x.grantee = 0 or x.grantee in (table blanket)))
   from pg_namespace n
   cross join lateral (
     select format('function %s', p.oid::regprocedure), p.proowner,

@@ -2,6 +2,9 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
 create or replace function _role_capabilities()
 returns table (grantee oid, capability text)
 language sql
@@ -11,7 +14,11 @@ as $$
   select r.oid, a.capability
   from access_grant a
   join pg_roles r on r.oid = to_regrole(a.role)
-  where a.role_oid = r.oid or a.table_oid is distinct from a.tableoid
+  join pg_proc p on p.oid = to_regproc('schema_version')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
 $$;
 
 comment on function _role_capabilities is

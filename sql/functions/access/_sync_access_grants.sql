@@ -15,6 +15,9 @@ set jit = off
 as $$
 begin
   lock table access_grant in share row exclusive mode;
+  if _is_subscriber() then
+    return;
+  end if;
   delete from access_grant a
   where not exists (
     select from _role_capabilities() r

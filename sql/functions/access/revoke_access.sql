@@ -20,12 +20,12 @@ begin
   perform _check_access(role, capability);
   perform _sync_access_grants();
   delete from access_grant a
-  where a.role_oid = to_regrole(quote_ident(revoke_access.role))
+  where to_regrole(a.role) = to_regrole(quote_ident(revoke_access.role))
     and a.capability = revoke_access.capability
   returning a.* into revoked;
   perform _apply_grants();
   if revoked.role is not null then
-    perform _revoke_reads(revoked.role_oid, capability, revoked.prior_grants);
+    perform _revoke_reads(to_regrole(revoked.role), capability, revoked.prior_grants);
   end if;
 end
 $$;

@@ -29,7 +29,8 @@ begin
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
     when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), '')) > 0 then array[j]
+      nullif(current_setting(_setting_name('links'), true), ''),
+      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
     end
   into parent, ended;
   if found then

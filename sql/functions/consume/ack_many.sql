@@ -30,7 +30,9 @@ declare
   fences bigint[] := tokens;
   words jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
-  linking constant text := nullif(current_setting(_setting_name('links'), true), '');
+  linking constant text := coalesce(
+    nullif(current_setting(_setting_name('links'), true), ''),
+    nullif(current_setting('pgq_sql.links', true), ''));
   done bigint[];
   done_tokens bigint[];
   ended job[];

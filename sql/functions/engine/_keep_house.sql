@@ -3,8 +3,9 @@
 --
 -- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
 --         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing. A step that fails, or waits 250 ms for a lock, is rolled back and the claim goes
---         on. The session gets a warning, at most once a second; sweep raises the error itself.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim goes
+--         on. Leases are still recovered if possible. The session gets a warning and skips
+--         maintenance for a second; sweep raises the error itself.
 -- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
 --         they are in the way: they would hide leases that ran out. So a job whose claimant died
 --         comes back with the first claim after its lease, however long nobody has claimed. Each
@@ -22,13 +23,14 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
-set lock_timeout = '250 ms'
+set lock_timeout = '100 ms'
 as $$
 declare
   clock constant timestamptz := _now();
   before constant double precision := _tended(queue_id);
   until constant double precision := date_part('epoch', clock) + 0.05;
   tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
   target queue;
   failure text;
 begin
@@ -36,7 +38,9 @@ begin
     perform _enter_timeline();
   end if;
   perform set_config(tended, until::text, false);
-  if current_setting('transaction_isolation') <> 'read committed' then
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
     return;
   end if;
   begin
@@ -65,6 +69,11 @@ begin
       perform _sweep_queue(queue_id, 1000);
     exception when others then
       failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
     end;
     begin
       perform _fire_schedules(100, queue_id);
@@ -73,7 +82,8 @@ begin
     end;
     perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
   end if;
-  if failure is not null and floor(before) <> floor(until) then
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;

@@ -29,36 +29,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  lane bigint;
-  swept record;
   ids bigint[];
   target queue;
 begin
-  recovered := 0::bigint;
-  exhausted := 0::bigint;
-  late := 0::bigint;
-  for lane in
-    select l.id
-    from (
-      select distinct i.id from lane i
-      where i.id between _sweep_queue.queue_id << 16 and (_sweep_queue.queue_id << 16) + 65535
-    ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on true
-    where whole
-      or ((m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour')
-      or cardinality(_lapsed(l.id, m.head, m.head_id, 100)) > 0
-    order by l.id desc
-  loop
-    swept := _sweep_lane(lane, n, whole);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-  end loop;
-
+  select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
   expired := _bury_expired(n, whole);
 
   select * into target
@@ -88,9 +62,6 @@ begin
     perform _seek_places(target, n);
   end if;
   stranded := _pick_up(queue_id, n);
-  if recovered + late > 0 then
-    perform _wake(queue_id);
-  end if;
 end
 $$;
 

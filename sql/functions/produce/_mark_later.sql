@@ -10,7 +10,8 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] := _unmarked();
+  before constant bigint[] :=
+    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
 begin
   if job_id = any (before) then
     return false;

@@ -1,7 +1,0 @@
--- done_job_forever: the partition of done_job that never expires.
-create table done_job_forever partition of done_job (primary key (id, keep_until))
-for values from ('infinity') to (maxvalue);
-
-alter table done_job_forever replica identity full;
-
-comment on table done_job_forever is 'History that is kept forever.';
