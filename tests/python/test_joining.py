@@ -105,6 +105,7 @@ def story(call: Call, role: str, forever: timedelta) -> list[Any]:
     }
     tell("check")
     tell("schema_version")
+    tell("min_client_version")
     tell("create_queue", "dead")
     tell("create_queue", "kept", **every_setting, keep_done=forever, keep_dead=timedelta(1))
     tell("alter_queue", "kept", keep_dead=forever, notify=False, max_payload=10_000)
@@ -221,6 +222,7 @@ def story(call: Call, role: str, forever: timedelta) -> list[Any]:
     tell("revoke_access", role, "producer")
     tell("purge_queue", "q")
     tell("drop_queue", "kept", force=True)
+    tell("raise_epoch", 2_000_000)
     return told
 
 

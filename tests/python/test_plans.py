@@ -458,9 +458,11 @@ def test_claims_do_not_walk_what_is_finished(
     for _ in range(4):  # marks follow at most every 50 ms, and a sweep may be due
         assert work(10)
         consumer.run("select pg_sleep(0.06)")
-    plans = consumer.plans("select * from pgq_sql.claim('q', 'w', 10)")
+    # One of these may include the sweep that passes the finished jobs once.
+    claims = [consumer.plans("select * from pgq_sql.claim('q', 'w', 10)") for _ in range(3)]
 
-    assert sum(scan.pages for plan in plans for scan in plan.scans()) < FEW_PAGES
+    pages = [sum(scan.pages for plan in plans for scan in plan.scans()) for plans in claims]
+    assert sorted(pages)[1] < FEW_PAGES
 
 
 @pytest.mark.parametrize("function", ["claim", "ack_many", "heartbeat_many"])

@@ -214,7 +214,8 @@ def application(folder: Path, schema: str, driver: str) -> Path:
         # Its own tables before and after in one revision: they stay where the application wants.
         (2, f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", schema={schema!r})\n'
             '    op.create_table("app_after", sa.Column("id", sa.Integer))',
-         f'pgq_sql.alembic.downgrade(op, schema={schema!r})\n    op.drop_table("app_after")'),
+         f'pgq_sql.alembic.downgrade(op, from_="{NEWEST}", schema={schema!r})\n'
+         '    op.drop_table("app_after")'),
         (3, 'op.add_column("app_after", sa.Column("note", sa.Text))',
          'op.drop_column("app_after", "note")'),
     ):  # fmt: skip
