@@ -45,18 +45,18 @@ test-%: $(VENV)/.installed-dev ## run the tests on an installed PostgreSQL: make
 	$(PYTEST) --pg=$* $(ARGS)
 
 test-sql: $(VENV)/.installed-dev ## run the pgTAP tests alone on PostgreSQL 15 and print their totals
-	$(PYTEST) --pg=15 tests/python/test_pgtap.py $(ARGS)
+	$(PYTEST) --pg=15 tests/python/schema/test_pgtap.py $(ARGS)
 
 test-all: test test-15 ## run the tests on each server at hand
 
 stress: $(VENV)/.installed-dev ## the random long form of the stress tests: ARGS='--seed 7 --minutes 10'
-	$(BIN)/python -W ignore tests/python/stress_run.py $(ARGS)
+	PYTHONPATH=tests $(BIN)/python -W ignore -m lab.stress_run $(ARGS)
 
 lab: $(VENV)/.installed-dev ## faults of all kinds, and docs/reliability.md: ARGS='workers --minutes 10'
-	PYTHONPATH=tests/python $(BIN)/python -W ignore tests/lab/lab.py $(ARGS)
+	PYTHONPATH=tests $(BIN)/python -W ignore -m lab $(ARGS)
 
 model: $(VENV)/.installed-dev ## search the models of the engine, and what each safeguard prevents: ARGS=lease
-	@$(BIN)/python tests/python/model_run.py $(ARGS)
+	@PYTHONPATH=tests $(BIN)/python -m lab.model_run $(ARGS)
 
 check: $(VENV)/.installed-node ## lint, types, freshness of built files, SQL analysis
 	@$(BIN)/python tools/check.py $(ARGS)

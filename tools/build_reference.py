@@ -108,10 +108,10 @@ def _plain(text: str) -> str:
 
 def main(arguments: list[str]) -> int:
     """Write the page, or with --check say whether it is fresh."""
-    sys.path.insert(0, str(ROOT / "tests" / "python"))
+    sys.path.insert(0, str(ROOT / "tests"))
     import psycopg
 
-    from servers import Choice, install
+    from support.servers import Choice, install
 
     server = Choice.of(None, {}).start()
     try:

@@ -15,7 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 BIN = Path(sys.executable).parent
 DEBIAN_15 = Path("/usr/lib/postgresql/15/bin/initdb")
-CATALOG_TESTS = ("test_catalog.py", "test_plpgsql_check.py", "test_style.py")
+CATALOG_TESTS = ("schema/test_catalog.py", "schema/test_plpgsql_check.py", "tooling/test_style.py")
 
 
 @dataclass(frozen=True)

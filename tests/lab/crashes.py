@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 
-from chaos_server import PrivateServer, bindir_for
-from crash_run import KINDS, Crashes, script
-from experiment import Experiment, Options, Outcome
-from servers import Choice, install
+from harness.load.crash_run import KINDS, Crashes, script
+from lab.experiment import Experiment, Options, Outcome
+from support.private_server import PrivateServer, bindir_for
+from support.servers import Choice, install
 
 CRASHES = 21
 A_MINUTE = 6

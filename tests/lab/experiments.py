@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from crashes import CRASHES_UNDER_LOAD
-from failover import FAILOVER
-from histories import HISTORIES
-from intruders import INTRUDERS
-from killed_workers import WORKERS
-from models import MODELS
-from mutants import MUTANTS
-from network import NETWORK
-from pooler import POOLER
-from random_steps import STEPS
-from soaking import SOAK
-from versions import VERSIONS
+from lab.crashes import CRASHES_UNDER_LOAD
+from lab.failover import FAILOVER
+from lab.histories import HISTORIES
+from lab.intruders import INTRUDERS
+from lab.killed_workers import WORKERS
+from lab.models import MODELS
+from lab.mutants import MUTANTS
+from lab.network import NETWORK
+from lab.pooler import POOLER
+from lab.random_steps import STEPS
+from lab.soaking import SOAK
+from lab.versions import VERSIONS
 
 EXPERIMENTS = {
     one.name: one

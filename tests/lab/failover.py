@@ -5,10 +5,10 @@ from __future__ import annotations
 import logging
 import os
 
-from chaos_server import PrivateServer, bindir_for
-from experiment import Experiment, Options, Outcome
-from failover_run import Failovers
-from servers import Choice
+from harness.load.failover_run import Failovers
+from lab.experiment import Experiment, Options, Outcome
+from support.private_server import PrivateServer, bindir_for
+from support.servers import Choice
 
 TIMES = 10
 """Of each kind."""

@@ -6,9 +6,9 @@ import os
 import time
 from collections import Counter
 
-from experiment import Experiment, Options, Outcome
-from servers import Choice, install
-from stress_run import PLANS, play
+from lab.experiment import Experiment, Options, Outcome
+from lab.stress_run import PLANS, play
+from support.servers import Choice, install
 
 SECONDS = 8.0
 """Of each run; then come another plan and a fresh database."""

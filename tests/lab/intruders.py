@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 
 import psycopg
 
-from experiment import Experiment, Options, Outcome
-from flooding import disturb
-from intruding import (
+from harness.notification_flood import disturb
+from harness.privilege_checks import (
     CAPABILITIES,
     has_smith,
     same_answers,
@@ -21,10 +20,11 @@ from intruding import (
     taken_in,
     try_doors,
 )
-from servers import Choice, Server, install
+from lab.experiment import Experiment, Options, Outcome
+from support.servers import Choice, Server, install
 
 if TYPE_CHECKING:
-    from servers import Connection
+    from support.servers import Connection
 
 FLOOD = 30.0
 """Seconds, for each kind of worker."""

@@ -7,10 +7,10 @@ import os
 import tempfile
 from pathlib import Path
 
-from chaos import Chaos, Plan
-from chaos_server import PrivateServer, bindir_for
-from experiment import Experiment, Options, Outcome
-from servers import Choice, install
+from harness.load.chaos import Chaos, Plan
+from lab.experiment import Experiment, Options, Outcome
+from support.private_server import PrivateServer, bindir_for
+from support.servers import Choice, install
 
 
 def run(options: Options) -> Outcome:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import subprocess
 
-from experiment import Experiment, Options, Outcome
-from modelling import cases, search
+from harness.oracles.spin import cases, search
+from lab.experiment import Experiment, Options, Outcome
 
 
 def run(options: Options) -> Outcome:

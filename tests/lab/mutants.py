@@ -12,14 +12,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from equivalent import EQUIVALENT
-from experiment import Experiment, Options, Outcome
-from gauntlet import PROCESSES, Gauntlet
-from mutations import KINDS, about, mutants
-from servers import Choice, install
+from harness.mutation.equivalent import EQUIVALENT
+from harness.mutation.mutations import KINDS, about, mutants
+from harness.mutation.runner import PROCESSES, Gauntlet
+from lab.experiment import Experiment, Options, Outcome
+from support.servers import Choice, install
 
 if TYPE_CHECKING:
-    from mutations import Mutant
+    from harness.mutation.mutations import Mutant
 
 KILLERS = Path(__file__).parent / "killers.json"
 """By mutant, the test that failed. Kept with the sources: without it a run takes hours."""
@@ -90,7 +90,7 @@ MUTANTS = Experiment(
         "rely on, the functions' rights. Patterns find these places in the sources. Then the tests "
         "are run until one fails: at first each function's own, then races and random histories. "
         "A mutant that none of them notices is a missing test, or [changes nothing]"
-        "(../tests/python/equivalent.py)."
+        "(../tests/harness/mutation/equivalent.py)."
     ),
     trials=None,
     promises=(),

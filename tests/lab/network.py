@@ -5,10 +5,10 @@ from __future__ import annotations
 import logging
 import os
 
-from experiment import Experiment, Options, Outcome
-from proxy import Proxy
-from retrying import Retrying
-from servers import Choice, install
+from harness.load.retrying import Retrying
+from lab.experiment import Experiment, Options, Outcome
+from support.proxy import Proxy
+from support.servers import Choice, install
 
 
 def run(options: Options) -> Outcome:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from experiment import ROOT, Record
-from experiments import EXPERIMENTS
+from lab.experiment import ROOT, Record
+from lab.experiments import EXPERIMENTS
 
 if TYPE_CHECKING:
-    from experiment import Experiment
+    from lab.experiment import Experiment
 
 PAGE = ROOT / "docs" / "reliability.md"
 PROMISES = ROOT / "docs" / "explanation" / "promises.md"

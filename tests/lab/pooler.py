@@ -7,9 +7,8 @@ import re
 import subprocess
 import sys
 
-from experiment import ROOT, Experiment, Options, Outcome
-from pooling import PROGRAM
-from test_pgbouncer import SESSIONS_OWN
+from lab.experiment import ROOT, Experiment, Options, Outcome
+from support.pgbouncer import PROGRAM, SESSIONS_OWN
 
 TESTS = ROOT / "tests" / "python"
 
@@ -17,12 +16,21 @@ TESTS = ROOT / "tests" / "python"
 def run(options: Options) -> Outcome:
     if PROGRAM is None:
         raise SystemExit("pgbouncer is not installed")
-    files = [*sorted(TESTS.glob("test_client*.py")), TESTS / "test_async_client.py"]
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "pooling", "-p", "no:cacheprovider"]
+    files = [*sorted(TESTS.rglob("test_client*.py")), TESTS / "client/test_async_client.py"]
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "support.pgbouncer",
+        "-p",
+        "no:cacheprovider",
+    ]
     command += [f"--deselect=tests/python/{name}" for name in SESSIONS_OWN]
     command += [f"--pg={options.pg}"] if options.pg else []
-    command += map(str, (*files, TESTS / "test_pgtap.py"))
-    env = os.environ | {"PYTHONPATH": str(TESTS), "PGQ_POOL_SIZE": "2"}
+    command += map(str, (*files, TESTS / "schema/test_pgtap.py"))
+    env = os.environ | {"PYTHONPATH": str(TESTS.parent), "PGQ_POOL_SIZE": "2"}
     done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, check=False)
     counts = {
         what: int(count) for count, what in re.findall(r"(\d+) (passed|failed|error)", done.stdout)

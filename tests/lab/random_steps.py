@@ -6,10 +6,10 @@ import os
 import time
 from collections import Counter
 
-from experiment import Experiment, Options, Outcome
-from interleaving import staged
-from servers import Choice, install
-from steps import play
+from harness.oracles.state_machine import play
+from harness.races.interleaving import staged
+from lab.experiment import Experiment, Options, Outcome
+from support.servers import Choice, install
 
 RUNS = 50
 """For one seed; then comes the next one."""

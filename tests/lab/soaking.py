@@ -6,10 +6,10 @@ import os
 
 from matplotlib.figure import Figure
 
-from chaos_server import PrivateServer, bindir_for
-from experiment import ROOT, Experiment, Options, Outcome
-from servers import Choice
-from soak import Course, Soak
+from harness.load.soak import Course, Soak
+from lab.experiment import ROOT, Experiment, Options, Outcome
+from support.private_server import PrivateServer, bindir_for
+from support.servers import Choice
 
 PICTURE = ROOT / "docs" / "soak.png"
 

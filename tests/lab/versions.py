@@ -14,16 +14,21 @@ from collections import Counter
 from itertools import combinations
 from pathlib import Path
 
-from experiment import ROOT, Experiment, Options, Outcome
-from interleaving import staged
-from restoring import move
-from servers import DEBIAN, Choice, Server, embedded_bindir, install
-from steps import play as play_steps
-from stress_run import PLANS, play
+from harness.oracles.state_machine import play as play_steps
+from harness.races.interleaving import staged
+from lab.experiment import ROOT, Experiment, Options, Outcome
+from lab.stress_run import PLANS, play
+from support.restore import move
+from support.servers import DEBIAN, Choice, Server, embedded_bindir, install
 
 WANTED = (15, 16, 17, 18)
 
-TESTS = ("test_pgtap", "test_install", "test_install_refused", "test_migration_traps")
+TESTS = (
+    "schema/test_pgtap",
+    "install/test_install",
+    "install/test_install_rejected",
+    "install/test_migration_traps",
+)
 
 RUNS = 100
 """Of random steps."""

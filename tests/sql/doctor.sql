@@ -1,5 +1,5 @@
 -- doctor: what it finds, and that it finds nothing where all is well. What needs a second session
--- is in tests/python/test_doctor.py.
+-- is in tests/python/schema/test_doctor.py.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql

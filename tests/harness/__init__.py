@@ -1,0 +1,1 @@
+"""Drivers and checkers that both the tests and the lab use."""

@@ -1,0 +1,82 @@
+"""Calls of each public function with unusual arguments."""
+
+from __future__ import annotations
+
+from support.servers import Connection
+
+# One value that is accepted, for each argument that has no default.
+USUAL = {
+    "queue": "'q'",
+    "payloads": "array['1', '2']::jsonb[]",
+    "worker": "'w'",
+    "job_id": "1",
+    "token": "1",
+    "job_ids": "array[1, 2]::bigint[]",
+    "tokens": "array[1, 1]::bigint[]",
+    "role": "current_user",
+    "capability": "'producer'",
+    "dead_letter_queue": "'q'",
+    "priority": "1",
+    "pattern": "'#'",
+    "topic": "'a.b'",
+    "name": "'s'",
+    "group_key": "'g'",
+    "tree": """'{"queue": "q"}'""",
+}
+
+# Without which they would refuse everything.
+ALSO = {"schedule": {"cron": "'@daily'"}, "next_runs": {"cron": "'@daily'"}}
+
+ODD = {
+    "text": [
+        "''", "'a''b\"%s $1 \\'", "repeat('x', 100)", "repeat('x', 101)",
+        "repeat('é', 60)", "E'\\n'", "'😀'", "'Q'",
+        "'q' collate \"POSIX\"",
+    ],
+    "name": ["''", "'no such'"],
+    "integer": ["0", "-1", "2147483647", "-2147483648"],
+    "bigint": ["0", "-1", "9223372036854775807", "-9223372036854775808"],
+    "double precision": ["0", "-1", "1e308", "'NaN'", "'Infinity'", "'-Infinity'"],
+    "interval": [
+        "'0'", "'-1 us'", "'9007199254740 ms'", "'9007199254741 ms'", "'178000000 years'",
+        "'-178000000 years'", "'1 mon -30 days'",
+    ],
+    "timestamptz": [
+        "'infinity'", "'-infinity'", "'294276-12-31'", "'4713-01-01 BC'", "'10000-01-01'",
+    ],
+    "boolean": ["true", "false"],
+    "numrange": ["'empty'", "'(,)'", "'[-1,1]'", "'[1,)'", "'[0,0]'", "'[1e300,1e301]'", "'(1,1]'"],
+    "jsonb": [
+        "'null'", "'1'", "'\"x\"'", "'[]'", "'{\"a\": 1}'", "'1e1000'",
+        "(repeat('[', 1000) || repeat(']', 1000))::jsonb",
+    ],
+}  # fmt: skip
+
+# Infinity came to intervals with PostgreSQL 17.
+NEWER = {"interval": ["'infinity'", "'-infinity'"]}
+
+
+def calls(conn: Connection) -> list[str]:
+    """Every function called with one odd argument."""
+    made = []
+    for name, arguments, defaults in conn.execute(
+        "select p.proname, array(select array[x.name, format_type(x.type, null)]"
+        "   from unnest(p.proargnames, p.proargtypes::oid[]) with ordinality x(name, type, place)"
+        "   where x.place <= p.pronargs), p.pronargdefaults"
+        " from pg_proc p where p.pronamespace = 'pgq_sql'::regnamespace and p.proname !~ '^_'"
+        " order by 1"
+    ):
+        assert isinstance(arguments, list)
+        assert isinstance(defaults, int)
+        usual = {a: USUAL[a] for a, _ in arguments[: len(arguments) - defaults]}
+        usual |= ALSO.get(str(name), {})
+        for argument, kind in arguments:
+            kind = kind.replace("timestamp with time zone", "timestamptz")
+            values = ["null", *ODD[kind]]
+            if conn.info.server_version >= 170000:
+                values += NEWER.get(kind, [])
+            for value in values:
+                given = {**usual, argument: f"({value})::{kind}"}
+                listed = ", ".join(f"{a} => {v}" for a, v in given.items())
+                made.append(f"select * from pgq_sql.{name}({listed})")
+    return made

@@ -1,0 +1,1 @@
+"""Random concurrent load, and checks of its outcome."""

@@ -1,0 +1,48 @@
+"""Changes to the installed engine: faults that a run must notice, and pauses that help it."""
+
+from __future__ import annotations
+
+from harness.load.stress_faults import Change, paused
+
+SLOW_SPOTS: list[Change] = [
+    # Between a look at who has a place, or at the clock, and what is made of it.
+    paused("_claim_in_order", "  return query\n  with claimed as ("),
+    paused("_throttled", "  update job j\n  set lease_until = least("),
+    paused("_line_up", "    update job j\n    set turn = 3"),
+    paused("_look_again", "    stamp := _reopen(ids);"),
+    # Between a look at whom a job has to wait for, and the wait.
+    paused("_hold_back", "  with held as ("),
+    paused("_depend", "  select j.id, o.id as on_id into wrong"),
+    paused("_report", "  if concerned > 0 then"),
+]
+
+FAULTS: dict[str, tuple[str, list[Change]]] = {
+    "limits are not locked": (
+        "max_running",
+        [("_throttled", "not pg_try_advisory_xact_lock(_throttle_key(target.id))", "false")],
+    ),
+    "who has the place does not know that others wait": (
+        "stranded",
+        [("_line_up", "set awaited = true", "set awaited = null")],
+    ),
+    "a job that is given back loses its place": (
+        "overtaken",
+        [
+            ("retry_many", "then 1 end", "then 0 end"),
+            ("retry_many", "coalesce(j.resume_at, j.run_at) end", "null::timestamptz end"),
+        ],
+    ),
+    "a parent does not look at its other children": (
+        "before its children",
+        [("_must_wait", "l.job_id = _must_wait.job_id and l.outcome is null", "false")],
+    ),
+    "the last child lets nobody go": (
+        "stranded",
+        [("_report", "  if concerned > 0 then", "  if false then")],
+    ),
+    "an ack does not look for children": (
+        "lost",
+        [("_carry_on", "  if cardinality(parents) = 0 then", "  if true then")],
+    ),
+}
+"""By what is wrong: what it shows as, and the changes."""

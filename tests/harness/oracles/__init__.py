@@ -1,0 +1,1 @@
+"""Independent models that predict what the engine returns."""

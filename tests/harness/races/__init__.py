@@ -1,0 +1,1 @@
+"""Runs two sessions in a fixed order."""

@@ -1,0 +1,1 @@
+"""Long and probabilistic runs: `make lab`."""

@@ -1,0 +1,48 @@
+"""The client names the columns that it selects."""
+
+import re
+
+from pgq_sql import Client
+from pgq_sql._columns import COLUMNS
+from support.servers import ROOT
+
+RESULT_COLUMNS = """
+    select p.proname, array_agg(c.name order by c.ordinal)
+    from pg_proc p, lateral (
+      select a.name, a.ordinal
+      from unnest(p.proargnames, p.proargmodes) with ordinality a (name, mode, ordinal)
+      where a.mode in ('o', 't')
+      union all
+      select a.attname, a.attnum
+      from pg_type t join pg_attribute a on a.attrelid = t.typrelid
+      where t.oid = p.prorettype) c
+    where p.pronamespace = 'pgq_sql'::regnamespace and p.proname !~ '^_'
+    group by p.proname"""
+
+
+def test_every_function_with_result_columns_is_listed(conn):
+    assert {name: tuple(columns) for name, columns in conn.execute(RESULT_COLUMNS)} == COLUMNS
+
+
+def test_no_module_selects_all_columns():
+    modules = (ROOT / "python").rglob("*.py")
+    found = {m.name for m in modules if re.search(r"select (\w+\.)?\* from", m.read_text())}
+    assert found <= {"demo.py"}  # prints an example for psql
+
+
+def test_prepared_claim_survives_a_new_result_column(database, conn, connect):
+    prepared = connect(prepare_threshold=0)
+    with Client(database) as client:
+        client.create_queue("q")
+        assert client.claim("q", "w", conn=prepared) == []
+        client.enqueue("q", 1)
+        conn.execute("create table claimed as select *, 'x' as note from pgq_sql.claim('q', 'w')")
+        (arguments,) = conn.execute(
+            "select pg_get_function_arguments('pgq_sql.claim'::regproc)"
+        ).fetchone()
+        conn.execute("alter type pgq_sql.claimed_job add attribute note text")
+        conn.execute(
+            f"create or replace function pgq_sql.claim({arguments})"
+            " returns setof pgq_sql.claimed_job language sql as 'table public.claimed'"
+        )
+        assert [job.payload for job in client.claim("q", "w", conn=prepared)] == [1]

@@ -1,0 +1,121 @@
+"""The client, the worker and the CLI on schemas older and newer than the package."""
+
+import asyncio
+import json
+from contextlib import closing
+
+import psycopg2
+import pytest
+from typer.testing import CliRunner
+
+from pgq_sql import AsyncClient, AsyncWorker, Client, VersionMismatch, Worker, _install, _releases
+from pgq_sql._versions import PACKAGE
+from pgq_sql.cli import app
+from pgq_sql.errors import _ADDED_IN
+from support.install_methods import NEWEST, pgq
+
+NEXT = f"{int(NEWEST) + 1:04}"
+
+
+def simulate_next_release(conn, min_client):
+    for name, value in {"schema_version": NEXT, "min_client_version": min_client}.items():
+        conn.execute(f"create or replace function pgq_sql.{name}() returns text return '{value}'")
+    conn.execute("update pgq_sql.alembic_version set version_num = %s", [NEXT])
+    conn.execute("set search_path = pgq_sql; select _finish_release()")
+
+
+@pytest.fixture
+def oldest(empty_database):
+    _install.migrate(empty_database, to="0001")
+    return empty_database
+
+
+@pytest.fixture
+def newer(database, conn):
+    simulate_next_release(conn, PACKAGE)
+    return database
+
+
+@pytest.fixture(params=["oldest", "newer"])
+def supported(request):
+    return request.getfixturevalue(request.param)
+
+
+def test_check_returns_the_release(oldest, newer, as_role):
+    with Client(oldest) as client:
+        assert client.check() == "0001"
+    with Client(newer) as client:
+        assert client.min_client_version() == PACKAGE
+        for capability in ("producer", "worker", "observer", "admin"):
+            assert client.check(conn=as_role(capability)) == NEXT
+
+
+def test_workers_finish_jobs(supported):
+    seen = []
+
+    async def handle(job):
+        seen.append(job.payload)
+
+    async def work():
+        async with AsyncClient(supported) as client:
+            await client.enqueue("q", 2)
+            await AsyncWorker(client, {"q": handle}).run(until_idle=True)
+
+    with Client(supported) as client:
+        client.create_queue("q")
+        client.enqueue("q", 1)
+        Worker(client, {"q": lambda job: seen.append(job.payload)}).run(until_idle=True)
+        asyncio.run(work())
+        assert seen == [1, 2]
+        assert [job for job in client.list_jobs() if job.state != "done"] == []
+
+
+def test_commands_succeed(supported):
+    for command in ("create q", "enqueue q 1", "queues", "stats", "jobs", "dead", "doctor"):
+        result = CliRunner().invoke(app, command, env={"PGQ_DSN": supported})
+        assert result.exit_code == 0, (command, result.output, result.exception)
+
+
+def test_schema_that_needs_a_newer_package_is_rejected(database, conn):
+    simulate_next_release(conn, "0.100.0")  # sorts before 0.2.0 as text
+    message, hint = f"{NEXT} needs pgq_sql 0.100.0", "Upgrade the package pgq_sql."
+    with Client(database) as client:
+        for call in (client.check, lambda: Worker(client, {"q": print}).run(until_idle=True)):
+            with pytest.raises(VersionMismatch, match=message) as caught:
+                call()
+            assert caught.value.hint == hint
+    assert message in pgq(database, "queues", fails=True).err
+    (finding,) = json.loads(pgq(database, "doctor", "--json", fails=True).out)
+    assert (finding["severity"], finding["hint"]) == ("error", hint)
+
+
+def test_newer_feature_names_the_release_that_it_requires(oldest):
+    with Client(oldest) as client, closing(psycopg2.connect(oldest)) as other:
+        for name, arguments in [
+            ("min_client_version", {}),
+            ("raise_epoch", {}),
+            ("raise_epoch", {"at_least": 5, "conn": other}),
+        ]:
+            with pytest.raises(VersionMismatch) as caught:
+                getattr(client, name)(**arguments)
+            assert str(caught.value) == f"{name}() requires schema release 0002 or later"
+            assert "pgq migrate" in caught.value.hint
+
+
+def test_every_added_function_is_listed_with_its_release(empty_database, connect):
+    conn, first = connect(empty_database), {}
+    for release in _releases.path()[1:]:
+        _install.migrate(empty_database, to=release)
+        for (name,) in conn.execute(
+            "select proname from pg_proc"
+            " where pronamespace = 'pgq_sql'::regnamespace and proname !~ '^_'"
+        ):
+            first.setdefault(name, release)
+    assert {name: release for name, release in first.items() if release != "0001"} == _ADDED_IN
+
+
+def test_raise_epoch(database):
+    with Client(database) as client:
+        epoch = client.raise_epoch()
+        assert client.raise_epoch(epoch + 10) == epoch + 10
+        assert client.raise_epoch() > epoch + 10

@@ -1,0 +1,115 @@
+"""A database that went through pg_dump is the same queue, and goes on where it was."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, LiteralString
+
+import psycopg
+import pytest
+
+from support.catalog import read
+from support.fixtures import CHOICE
+from support.restore import copy, goes_on, live, login, move, programs, same_rows
+from support.servers import Choice, embedded_bindir
+from support.sql import scalar
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from support.catalog import Catalog
+    from support.restore import Form
+    from support.servers import Connection, Server
+
+
+@pytest.fixture
+def bindir(pytestconfig: pytest.Config) -> Path:
+    found = programs(pytestconfig.stash[CHOICE])
+    if found is None:
+        pytest.skip("no pg_dump on PATH")
+    return found
+
+
+@pytest.mark.parametrize("form", ["plain", "custom"])
+def test_a_restored_queue_goes_on(
+    form: Form,
+    server: Server,
+    conn: Connection,
+    database: str,
+    role: Callable[[], str],
+    bindir: Path,
+) -> None:
+    user, password = login(role())
+    before = live(conn, user)
+    with server.database() as name:
+        target = server.dsn(name, server.owner)
+        copy(database, target, form, bindir, bindir)
+        with psycopg.connect(target, autocommit=True) as restored:
+            assert schema(restored) == schema(conn)
+            same_rows(restored, conn)
+            goes_on(restored, server.dsn(name, user, password), before)
+
+
+def test_grants_that_were_left_out_can_be_given_again(
+    server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
+) -> None:
+    user, _ = login(role())
+    live(conn, user)
+    with server.database() as name:
+        target = server.dsn(name, server.owner)
+        copy(database, target, "custom", bindir, bindir, "--no-privileges")
+        with psycopg.connect(target, autocommit=True) as restored:
+            assert schema(restored) != schema(conn)
+            restored.execute("select pgq_sql.grant_access(%s, 'worker')", [user])
+            assert schema(restored) == schema(conn)
+
+
+def test_a_newer_server_takes_it(server: Server, bindir: Path) -> None:
+    newest = embedded_bindir()
+    if newest is None or server.version >= 180000:
+        pytest.skip("no newer server to restore into")
+    newer = Choice(bindir=newest).start()
+    try:
+        move(server, bindir, newer, newest)
+    finally:
+        newer.close()
+
+
+def test_a_publication_of_all_tables_is_no_hindrance(
+    server: Server, admin: Connection, conn: Connection, role: Callable[[], str]
+) -> None:
+    """As tools make it that copy a database while it is in use."""
+    admin.execute("set client_min_messages = error; create publication all_of_it for all tables")
+    worker = role()
+    before = live(conn, login(worker)[0])
+    goes_on(conn, worker, before)
+    assert scalar(conn, "select count(drop_queue(queue, force => true)) from queues") == 6
+
+
+@pytest.mark.parametrize(
+    "plant",
+    [
+        "alter table pgq_sql.job alter id restart",
+        "update pgq_sql.dead_job set token = 0",
+        "update pgq_sql.job set token = token + 1 where lease_until is not null",
+        "delete from pgq_sql.dedup where key = 'w'",
+        "alter function pgq_sql.claim set jit = on",
+    ],
+)
+def test_what_gets_lost_is_noticed(
+    conn: Connection, role: Callable[[], str], plant: LiteralString
+) -> None:
+    worker = role()
+    before = live(conn, login(worker)[0])
+    conn.execute(plant)
+    with pytest.raises((AssertionError, psycopg.errors.UniqueViolation)):
+        goes_on(conn, worker, before)
+
+
+def schema(conn: Connection) -> Catalog:
+    """All of the schema's catalog but how PostgreSQL sets brackets and inherits keys."""
+    found = read(conn)
+    for section, key in (("functions", "body"), ("constraints", "inherits")):
+        for one in found[section].values():
+            del one[key]
+    return found

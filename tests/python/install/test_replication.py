@@ -1,0 +1,132 @@
+"""A queue that moves to another database by logical replication, while it is in use."""
+
+from __future__ import annotations
+
+import subprocess
+from typing import TYPE_CHECKING, LiteralString
+
+import psycopg
+import pytest
+from psycopg import sql
+
+from pgq_sql import _install
+from support.fixtures import CHOICE
+from support.private_server import PrivateServer, bindir_for
+from support.restore import goes_on, live, same_rows
+from support.servers import wait_until
+from support.sql import scalar
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+MEANWHILE: LiteralString = """
+select cancel(job_id, cascade => true) from enqueue_tree('{"queue": "paused", "children": [{}]}');
+select suspend(job_id) from jobs where payload = '"later"';
+select resume(job_id) from jobs where payload = '"later"';
+select drop_queue('letters');
+select enqueue('ticks', '"expired history"', priority => 1);
+update job set keep_done = '-2 days' where payload = '"expired history"';
+select cancel(job_id) from jobs where payload = '"expired history"';
+select count(*) from sweep();
+"""
+"""Updates and deletes in the tables without a primary key, and history for a new day."""
+
+KEPT_FOREVER = """
+insert into done_job (id, queue_id, priority, outcome, run_at, enqueued_at, settings, token,
+  attempt, payload, done_at, keep_until)
+values (-txid_current(), 1, 0, 'acked', now(), now(), 1, 1, 1, '{}', now(), 'infinity')
+"""
+"""Inserted directly, because keep_done can be infinite only from PostgreSQL 17 on."""
+
+SEQUENCES: LiteralString = """
+select format('select setval(%L, %s)', format('%I.%I', schemaname, sequencename), last_value)
+from pg_sequences where schemaname = 'pgq_sql' and last_value is not null
+"""
+"""Which replication leaves out; as docs/howto/backup.md describes."""
+
+
+@pytest.fixture(scope="module")
+def publisher(pytestconfig):
+    """A server with logical decoding enabled, and the folder of its programs."""
+    bindir = bindir_for(pytestconfig.stash[CHOICE])
+    if bindir is None:
+        pytest.skip("no server that could be restarted")
+    with PrivateServer(bindir) as private:
+        with private.server.admin() as admin:
+            admin.execute("alter system set wal_level = logical")
+            admin.execute("alter system set wal_retrieve_retry_interval = '50 ms'")
+            admin.execute("alter system set wal_writer_delay = '5 ms'")
+        private.restart("fast")
+        yield private.server, bindir
+
+
+@pytest.mark.parametrize("via_root", [False, True])
+@pytest.mark.parametrize("release", ["0001", "head"])
+def test_a_replica_follows_and_takes_over(publisher, release, via_root):
+    server, bindir = publisher
+    worker, password = server.create_role()
+    with (
+        server.database() as old,
+        server.database() as new,
+        psycopg.connect(server.dsn(old, server.owner), autocommit=True) as conn,
+        psycopg.connect(server.dsn(new, server.owner), autocommit=True) as moved,
+        server.admin(old) as there,
+        server.admin(new) as here,
+    ):
+        _install.migrate(server.dsn(old, server.owner), to=release)
+        before = live(conn, worker)
+        copy_schema(bindir, server.dsn(old), server.dsn(new))
+        subscribe(there, here, server.dsn(old), via_root)
+        try:
+            conn.execute("select revoke_access(%s, 'worker')", [worker])
+            catch_up(there, here)
+            for name in (new, old):
+                _install.migrate(server.dsn(name, server.owner))
+                conn.execute(KEPT_FOREVER)
+            conn.execute("select grant_access(%s, 'worker')", [worker])
+            here.execute(
+                f"alter subscription moving refresh publication with (copy_data = {not via_root})"
+            )
+            conn.execute(MEANWHILE)
+            catch_up(there, here)
+        finally:
+            here.execute("drop subscription moving")
+        same_rows(moved, conn)
+        for table in ("done_job", "done_job_legacy"):
+            moved.execute(f"delete from pgq_sql.{table} where id < 0")
+        _install.migrate(server.dsn(new, server.owner))
+        for (statement,) in conn.execute(SEQUENCES).fetchall():
+            moved.execute(statement)
+        goes_on(moved, server.dsn(new, worker, password), before)
+
+
+def copy_schema(bindir: Path, source: str, target: str) -> None:
+    dump = (bindir / "pg_dump", "--schema-only", "--schema=pgq_sql", source)
+    text = subprocess.run(dump, check=True, capture_output=True).stdout
+    restore = (bindir / "psql", "-Xqo", "/dev/null", "-v", "ON_ERROR_STOP=1", target)
+    subprocess.run(restore, check=True, input=text, capture_output=True)
+
+
+def subscribe(there, here, source, via_root):
+    there.execute(
+        f"create publication moving for all tables with (publish_via_partition_root = {via_root})"
+    )
+    # Between databases of one server, the subscription cannot create the slot itself.
+    there.execute("select pg_create_logical_replication_slot('moving', 'pgoutput')")
+    subscription = sql.SQL(
+        "create subscription moving connection {} publication moving with (create_slot = false)"
+    )
+    here.execute(subscription.format(source))
+    catch_up(there, here)
+
+
+def catch_up(there, here):
+    ready = "select bool_and(srsubstate = 'r') from pg_subscription_rel"
+    # New WAL wakes the apply worker, which otherwise checks the tables once a second.
+    wait_until(lambda: scalar(there, "select txid_current()") and scalar(here, ready), 60)
+    written = scalar(there, "select pg_current_wal_lsn()")
+    followed = (
+        "select confirmed_flush_lsn >= %s from pg_replication_slots where slot_name = 'moving'"
+    )
+    wait_until(lambda: scalar(there, followed, written), 60)

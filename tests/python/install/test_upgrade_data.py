@@ -1,0 +1,229 @@
+"""Upgrades and downgrades preserve jobs, history, settings, grants and dependent views."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import psycopg
+import pytest
+
+from support import catalog
+from support.install_methods import NEWEST, WAYS
+from support.servers import Server, install, wait_until
+from support.upgrade import PREVIOUS, Connection, column, installed, migrate, value
+
+if TYPE_CHECKING:
+    from support.fixtures import AsRole, Connect
+
+# Install methods that share their migration command are tested once.
+METHODS = {way.migrate: name for name, way in WAYS.items()}
+
+# Each job's payload names the case that it covers. Each line runs in its own transaction.
+JOBS = """
+select create_queue('q', keep_done => '3 days', visibility_timeout => '1 hour')
+select create_queue('ticks'), subscribe('a.*', 'q'), schedule('often', 'ticks', every => '1 s')
+select schedule('yearly', 'ticks', '30 2 1 7 *', timezone => 'Europe/Berlin')
+select enqueue('q', '"done"', dedup_key => 'window', dedup_for => '1 hour')
+select ack(job_id, token, '"result"') from claim('q', 'w')
+select enqueue('q', '"dead"')
+select dead_letter(job_id, token, 'broken') from claim('q', 'w')
+select enqueue('q', '"retrying"')
+select retry(job_id, token, 'failed once', '1 hour') from claim('q', 'w')
+select cancel(job_id) from enqueue('q', '"cancelled"')
+select suspend(job_id) from enqueue('q', '"suspended"')
+select enqueue('q', '"delayed"', delay => '1 day', dedup_key => 'key')
+select enqueue('q', '"grouped"', group_key => 'g'), enqueue('q', '"parked"', group_key => 'g')
+select enqueue('q', '"dependent"', depends_on => array[job_id]) from enqueue('q', '"leased"')
+select enqueue_tree('{"queue": "q", "payload": "parent", "children": [{"payload": "child"}]}')
+select heartbeat(job_id, token, progress => '50') from claim('q', 'w', 100)
+select sweep()
+select enqueue('q', '"ready"', priority => 5, headers => '{"a": "b"}')
+create view public.user_jobs as select * from jobs
+create view public.user_history as select * from done_jobs
+"""
+STATES = {
+    "done": {"done"},
+    "dead": {"dead"},
+    "cancelled": {"cancelled"},
+    "suspended": {"suspended"},
+    "scheduled": {"retrying", "delayed"},
+    "running": {"leased", "grouped", "child"},
+    "waiting": {"parked", "dependent", "parent"},
+    "ready": {"ready"},
+}
+VIEWS = (
+    *("jobs", "dead_jobs", "done_jobs", "all_jobs", "queues", "schedules", "subscriptions"),
+    *("dedup_keys", "public.user_jobs", "public.user_history"),
+)
+
+
+@pytest.fixture(scope="module")
+def template(server: Server) -> Iterator[str]:
+    with installed(server, PREVIOUS) as name:
+        yield name
+
+
+@pytest.fixture(scope="module")
+def fresh_catalog(server: Server) -> catalog.Catalog:
+    with server.database() as name, psycopg.connect(server.dsn(name, server.owner)) as conn:
+        install(server.dsn(name, server.owner))
+        return catalog.read(conn)
+
+
+@pytest.fixture
+def conn(connect: Connect) -> Connection:
+    return connect(options="-c search_path=pgq_sql")
+
+
+def states(conn: Connection) -> dict[str, set[str]]:
+    query = "select state, array_agg(payload) from all_jobs where queue = 'q' group by state"
+    return {state: set(payloads) for state, payloads in conn.execute(query)}
+
+
+def contents(conn: Connection) -> dict[str, list[Any]]:
+    rows = {view: column(conn, f"select to_jsonb(v) from {view} v order by 1") for view in VIEWS}
+    assert all(rows.values())
+    return rows
+
+
+def write_history(conn: Connection) -> None:
+    """Finish one job for each retention period."""
+    periods = ["10 minutes", "1 day", "40 days", "10 years"]
+    if conn.info.server_version >= 170000:
+        periods.append("infinity")
+    for period in periods:
+        queue = period.replace(" ", "_")
+        conn.execute("select create_queue(%s, keep_done => %s)", [queue, period])
+        job = value(conn, "select job_id from enqueue(%s)", queue)
+        assert value(conn, "select ack(job_id, token, '7') from claim(%s, 'w')", queue) == "acked"
+        assert value(conn, "select result from get_job(%s)", job) == 7
+
+
+def populate(conn: Connection) -> None:
+    for statement in JOBS.strip().splitlines():
+        conn.execute(statement)
+    assert states(conn) == STATES
+    write_history(conn)
+
+
+def create_roles(as_role: AsRole) -> dict[str, Connection]:
+    roles = {name: as_role(name) for name in ("producer", "worker", "observer", "admin")}
+    for session in roles.values():
+        session.execute("set search_path = pgq_sql")
+    return roles
+
+
+def finish_jobs(roles: dict[str, Connection]) -> None:
+    """Finish every job that `populate` created, using only the granted capabilities."""
+    producer, worker, observer, admin = roles.values()
+    for session in (producer, worker, observer):
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            session.execute("select purge_queue('q')")
+    for key in ("key", "window"):
+        assert (
+            value(producer, "select outcome from enqueue('q', dedup_key => %s)", key) == "existing"
+        )
+
+    def run_ready_jobs() -> set[str]:
+        return set(column(worker, "select payload, ack(job_id, token) from claim('q', 'w', 100)"))
+
+    assert run_ready_jobs() == {"ready"}
+    for job, token in observer.execute("select job_id, token from jobs where state = 'running'"):
+        assert value(worker, "select ack(%s, %s)", job, token + 1) == "lost"
+        assert value(worker, "select outcome from heartbeat(%s, %s)", job, token) == "extended"
+        assert value(worker, "select ack(%s, %s)", job, token) == "acked"
+    assert run_ready_jobs() == STATES["waiting"]
+
+    admin.execute("select promote(job_id) from jobs where state = 'scheduled'")
+    admin.execute("select resume(job_id) from jobs where state = 'suspended'")
+    admin.execute("select redrive(array(select job_id from dead_jobs))")
+    assert value(producer, """select publish('a.b', '"published"')""") == 1
+    assert run_ready_jobs() == {"retrying", "delayed", "suspended", "dead", "published"}
+    wait_until(lambda: column(worker, "select ack(job_id, token) from claim('ticks', 'w', 100)"))
+
+    history = column(observer, "select job_id from done_jobs order by 1")
+    admin.execute("select sweep()")
+    assert column(observer, "select job_id from done_jobs order by 1") == history
+    done = {"published"}.union(*STATES.values()) - {"cancelled"}
+    assert states(observer) == {"done": done, "cancelled": {"cancelled"}}
+    assert admin.execute("select * from doctor()").fetchall() == []
+
+
+@pytest.mark.parametrize("method", METHODS, ids=METHODS.values())
+def test_upgrade_downgrade_and_upgrade_preserve_data(
+    method: Callable[[str, str, str, Path], object],
+    database: str,
+    conn: Connection,
+    as_role: AsRole,
+    tmp_path: Path,
+) -> None:
+    roles = create_roles(as_role)
+    populate(conn)
+    for start, end in ((PREVIOUS, NEWEST), (NEWEST, PREVIOUS), (PREVIOUS, NEWEST)):
+        before = contents(conn)
+        method(database, start, end, tmp_path)
+        assert value(conn, "select schema_version()") == end
+        assert contents(conn) == before
+        write_history(conn)
+    finish_jobs(roles)
+
+
+def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
+    roles = create_roles(as_role)
+    populate(conn)
+    migrate(conn)
+    finish_jobs(roles)
+
+
+def test_jobs_of_the_new_release_finish_after_a_downgrade(
+    conn: Connection, as_role: AsRole
+) -> None:
+    write_history(conn)
+    migrate(conn)
+    roles = create_roles(as_role)
+    populate(conn)
+    before = contents(conn)
+    migrate(conn, NEWEST, PREVIOUS)
+    assert contents(conn) == before
+    finish_jobs(roles)
+
+
+def test_empty_catalog_equals_a_fresh_one(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
+    previous = catalog.read(conn)
+    for _ in range(2):
+        migrate(conn)
+        assert catalog.read(conn) == fresh_catalog
+        migrate(conn, NEWEST, PREVIOUS)
+        assert catalog.read(conn) == previous
+
+
+def test_upgrade_drops_empty_partitions(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
+    conn.execute("select create_queue('q', keep_done => '3 days')")
+    migrate(conn)
+    assert catalog.read(conn) == fresh_catalog
+
+
+def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:
+    populate(conn)
+    tables = column(
+        conn,
+        "select tableoid from done_job"
+        " union select unnest('{job,dead_job,link,dedup}'::regclass[])",
+    )
+    query = """
+        select oid, relfilenode from pg_class
+        where oid = any (%(tables)s::oid[])
+          or oid in (select indexrelid from pg_index where indrelid = any (%(tables)s::oid[]))"""
+    before = set(conn.execute(query, {"tables": tables}))
+    migrate(conn)
+    assert set(conn.execute(query, {"tables": tables})) == before
+
+
+def test_upgraded_schema_with_history_can_be_removed(conn: Connection) -> None:
+    write_history(conn)
+    migrate(conn)
+    write_history(conn)
+    migrate(conn, NEWEST, "base")
+    assert catalog.leftovers(conn) == {}

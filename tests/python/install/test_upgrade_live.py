@@ -1,0 +1,306 @@
+"""An upgrade does not fail, deadlock or indefinitely block concurrent calls."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support import catalog
+from support.install_methods import NEWEST, WAYS, pgq
+from support.servers import Server, wait_for_lock, wait_until
+from support.upgrade import PREVIOUS, Connection, column, installed, migrate, script, value
+
+if TYPE_CHECKING:
+    from support.fixtures import AsRole, Connect
+
+Session = Callable[[], Connection]
+
+# Job 1 is done, jobs 2 to 4 are leased with token 1, and the remaining jobs are ready.
+SETUP = """
+select create_queue('q', keep_done => '3 days', visibility_timeout => '1 hour');
+select create_queue('unused', keep_done => '30 days', visibility_timeout => '1 hour');
+select enqueue('q') from generate_series(1, 30);
+select enqueue('unused');
+select claim('q', 'w', 4);
+select ack(1, 1);
+"""
+
+# Each call returns true on success, and can be repeated.
+CALLS = {
+    "enqueue": "select job_id > 0 from enqueue('q')",
+    "depends_on": "select job_id > 0 from enqueue('q', depends_on => '{3}')",
+    "claim": "select count(*) = 1 from claim('q', 'w')",
+    "claim and ack": "select ack(job_id, token) = 'acked' from claim('q', 'w')",
+    "create_queue": "select create_queue(md5(random()::text), keep_done => '9 days')",
+    "sweep": "select count(*) > 0 from sweep()",
+    "get_job": "select state = 'done' from get_job(1)",
+    "list_jobs": "select count(*) > 0 from list_jobs('q', 'done')",
+    "view": "select count(*) = 1 from all_jobs where job_id = 1",
+}
+ACK = "select ack(2, 1) = 'acked'"
+
+
+@pytest.fixture(scope="module")
+def template(server: Server) -> Iterator[str]:
+    with installed(server, PREVIOUS, SETUP) as name:
+        yield name
+
+
+@pytest.fixture
+def session(connect: Connect) -> Session:
+    """Opens connections. The timeout ends a call that would otherwise block a failing test."""
+    return lambda: connect(options="-c search_path=pgq_sql -c statement_timeout=20s")
+
+
+@pytest.fixture
+def conn(session: Session) -> Connection:
+    return session()
+
+
+@pytest.fixture
+def pool(session: Session) -> Iterator[ThreadPoolExecutor]:
+    """Depends on `session` so that the threads end before their connections close."""
+    with ThreadPoolExecutor() as executor:
+        yield executor
+
+
+def begin(conn: Connection, statement: str) -> Connection:
+    conn.execute(f"begin; {statement}".encode())
+    return conn
+
+
+def start_blocked_upgrade(session: Session, pool: ThreadPoolExecutor) -> Future[None]:
+    """Start an upgrade, and return when it waits for a lock."""
+    migrator = session()
+    upgrade = pool.submit(migrate, migrator)
+    wait_for_lock(session(), migrator.info.backend_pid)
+    return upgrade
+
+
+def check_calls(conn: Connection, release: str) -> None:
+    for name, call in CALLS.items():
+        assert value(conn, call), name
+    assert value(conn, "select schema_version()") == release
+
+
+@pytest.mark.parametrize("arguments", ["", ", group_key => 'g', dedup_key => 'k', priority => 1"])
+def test_open_producer_does_not_block_the_upgrade(
+    arguments: str, session: Session, conn: Connection
+) -> None:
+    producer = begin(session(), f"select enqueue('q', '1'{arguments})")
+    migrate(session())
+    check_calls(conn, NEWEST)
+    producer.execute("select enqueue('q', '2')")
+    producer.commit()
+    claimed = column(conn, "select payload::text from claim('q', 'w', 100)")
+    assert {"1", "2"} <= set(claimed)
+
+
+@pytest.mark.parametrize("statement", ["table jobs", "table done_jobs", CALLS["get_job"], ACK])
+def test_calls_succeed_while_the_upgrade_retries(
+    statement: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
+) -> None:
+    blocker = begin(session(), statement)
+    upgrade = start_blocked_upgrade(session, pool)
+    check_calls(conn, PREVIOUS)
+    assert not upgrade.done()
+    blocker.commit()
+    history = column(conn, "select job_id from done_jobs order by 1")
+    upgrade.result()
+    assert column(conn, "select job_id from done_jobs order by 1") == history
+    check_calls(conn, NEWEST)
+
+
+@pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
+def test_upgrade_keeps_rows_committed_while_it_waits(
+    method: str,
+    database: str,
+    session: Session,
+    conn: Connection,
+    pool: ThreadPoolExecutor,
+    as_role: AsRole,
+    tmp_path: Path,
+) -> None:
+    """A REPEATABLE READ snapshot from the start of the upgrade lacks the job and the grant."""
+    observer = as_role()
+    blocker = begin(session(), "select cancel(31)")
+    setting = "default_transaction_isolation = 'repeatable read'"
+    conn.execute(f"alter database {conn.info.dbname} set {setting}".encode())
+    upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+    waiting = "select pid from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
+    wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
+    blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
+    blocker.commit()
+    if method != "pgq migrate":  # The application has chosen the isolation level.
+        with pytest.raises(AssertionError, match="overlaps a change of privileges") as failed:
+            upgrade.result()
+        assert "end $release$" not in str(failed.value)
+        upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+    upgrade.result()
+    assert value(conn, "select state from get_job(31)") == "cancelled"
+    assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"
+
+
+@pytest.mark.parametrize("ack", ["ack(2, 1)", "ack_many('{2}', '{1}')"])
+def test_open_consumer_adds_a_child_before_and_acks_after(ack, session, conn):
+    consumer = begin(session(), "select claim('q', 'w'); select enqueue('q', parent_id => 2)")
+    migrate(session())
+    consumer.execute(f"select {ack}")
+    consumer.commit()
+    assert value(conn, "select state from get_job(2)") == "waiting"
+
+
+def test_snapshot_from_before_the_upgrade_sees_history(session: Session) -> None:
+    reader = begin(session(), "set transaction isolation level repeatable read; select 1")
+    migrate(session())
+    for name in ("get_job", "list_jobs", "view", "enqueue", "claim and ack"):
+        assert value(reader, CALLS[name]), name
+    reader.commit()
+
+
+def test_open_producer_keeps_its_dependency(
+    session: Session, conn: Connection, pool: ThreadPoolExecutor
+) -> None:
+    producer = begin(session(), "select enqueue('q', '1', depends_on => '{2}')")
+    migrate(session())
+    producer.commit()
+    claim = "select payload::text from claim('q', 'w', 100)"
+    assert "1" not in column(conn, claim)
+    assert value(conn, ACK)
+    assert column(conn, claim) == ["1"]
+
+
+@pytest.mark.parametrize("first", [ACK, "table jobs", "table queues", "table access_grant"])
+def test_no_lock_order_causes_a_deadlock(
+    first: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
+) -> None:
+    """A transaction holds one lock that the upgrade needs, then requests the others."""
+    caller = begin(session(), first)
+    upgrade = start_blocked_upgrade(session, pool)
+    assert value(caller, CALLS["view"])
+    check_calls(caller, PREVIOUS)
+    caller.commit()
+    upgrade.result()
+    check_calls(conn, NEWEST)
+
+
+def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
+    database: str, session: Session, conn: Connection
+) -> None:
+    before = catalog.read(conn)
+    blocker = begin(session(), ACK)
+    error = pgq(database, "migrate", env={"PGOPTIONS": "-c lock_timeout=300ms"}, fails=True).err
+    assert "could not lock pgq_sql.done_job" in error
+    assert f"process {blocker.info.backend_pid}" in error
+    assert "Traceback" not in error
+    blocker.commit()
+    assert catalog.read(conn) == before
+    check_calls(conn, PREVIOUS)
+    migrate(session())
+    check_calls(conn, NEWEST)
+
+
+@pytest.mark.parametrize(
+    ("call", "lock", "finished"),
+    [
+        pytest.param(
+            "select job_id > 0 from enqueue('q', dedup_key => 'k')",
+            "lock dedup in share mode",
+            0,
+            id="enqueue",
+        ),
+        pytest.param(
+            CALLS["depends_on"], "lock link in share mode", 0, id="enqueue with depends_on"
+        ),
+        # A session's first claim from a queue runs maintenance, which deletes from dead_job.
+        pytest.param(
+            "select count(*) = 1 from claim('unused', 'w')",
+            "lock dead_job in share mode",
+            0,
+            id="claim",
+        ),
+        pytest.param(ACK, "select require_lease(2, 1)", 1, id="ack before delete"),
+        pytest.param(ACK, None, 1, id="ack before history insert"),
+        pytest.param("select cancel(31) = 'cancelled'", None, 1, id="cancel into empty partition"),
+        pytest.param(
+            CALLS["create_queue"], "lock lane in share mode", 0, id="create_queue before insert"
+        ),
+        pytest.param(
+            "select create_queue('new', keep_done => '99 days')",
+            None,
+            0,
+            id="create_queue before new partition",
+        ),
+        pytest.param("select alter_queue('q', keep_done => '99 days')", None, 0, id="alter_queue"),
+        pytest.param(CALLS["sweep"], "lock dead_job in share mode", 0, id="sweep"),
+        pytest.param(CALLS["get_job"], None, 0, id="get_job"),
+        # The old bodies of these two do not read done_job_legacy; docs/howto/upgrade.md says so.
+        pytest.param("select count(*) = 10 from list_jobs('q', n => 10)", None, 0, id="list_jobs"),
+        pytest.param("select ready > 0 from queue_stats('q')", None, 0, id="queue_stats"),
+    ],
+)
+def test_call_in_progress_succeeds_after_the_upgrade(
+    call: str,
+    lock: str | None,
+    finished: int,
+    session: Session,
+    conn: Connection,
+    pool: ThreadPoolExecutor,
+) -> None:
+    """The call starts in the old functions and resumes after the upgrade commits.
+
+    It waits for a lock of the upgrade, or for the one that a third session takes with `lock`.
+    """
+    caller, migrator, blocker = session(), session(), session()
+    check_calls(caller, PREVIOUS)  # Compiles the old functions and caches their plans.
+    history = value(conn, "select count(*) from done_jobs")
+    migrator.execute(script(PREVIOUS, NEWEST))
+    if lock:
+        begin(blocker, lock)
+    result = pool.submit(value, caller, call)
+    wait_for_lock(conn, caller.info.backend_pid)
+    migrator.commit()
+    blocker.commit()
+    assert result.result()
+    assert value(conn, "select count(*) from done_jobs") == history + finished
+    check_calls(caller, NEWEST)
+
+
+def test_prepared_statements_succeed_after_the_upgrade(session: Session, conn: Connection) -> None:
+    """A prepared `select *` raises an error if its result columns have changed."""
+    views = column(conn, "select viewname from pg_views where schemaname = 'pgq_sql'")
+    functions = ["enqueue('q')", "enqueue_many('q', '{1}')", "claim('q', 'w')", "pop('q')"]
+    functions += ["heartbeat(2, 1)", "ack_many('{4}', '{1}')", "get_job(1)", "list_jobs('q')"]
+    functions += ["queue_stats('q')", "count_jobs('q')", "sweep()"]
+    statements = [*CALLS.values(), *(f"select * from {source}" for source in views + functions)]
+    for number, statement in enumerate(statements):
+        conn.execute(f"prepare s{number} as {statement}".encode())
+
+    def returns_rows() -> list[bool]:
+        return [any(column(conn, f"execute s{number}")) for number in range(len(statements))]
+
+    before = returns_rows()
+    migrate(session())
+    assert returns_rows() == before
+
+
+def test_upgrade_keeps_every_function_that_old_code_calls(conn: Connection) -> None:
+    """The OID must also stay the same, because a running statement refers to it."""
+    query = """
+        select proname, oid, pg_get_function_arguments(oid), pg_get_function_result(oid)
+        from pg_proc where pronamespace = 'pgq_sql'::regnamespace"""
+    bodies = value(
+        conn,
+        "select string_agg(coalesce(pg_get_function_sqlbody(oid), prosrc), ' ')"
+        " from pg_proc where pronamespace = 'pgq_sql'::regnamespace",
+    )
+    called = set(re.findall(r"\b(_\w+)\s*\(", bodies))
+    assert "_now" in called
+    required = {row for row in conn.execute(query) if row[0] in called or row[0][0] != "_"}
+    migrate(conn)
+    assert required - set(conn.execute(query)) == set()

@@ -1,0 +1,1 @@
+"""Helpers that tests share. They import neither harnesses nor tests."""

@@ -1,0 +1,43 @@
+"""Types and helpers of the shared fixtures."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from support.servers import Choice, Connection, Server, wait_until
+
+CHOICE = pytest.StashKey[Choice]()
+
+
+class Connect(Protocol):
+    """Opens another connection to the test's database; closed when the test ends."""
+
+    def __call__(self, dsn: str | None = None, **options: Any) -> Connection: ...
+
+
+class AsRole(Protocol):
+    """Connects as a new login role that was granted the capabilities."""
+
+    def __call__(self, *capabilities: str) -> Connection: ...
+
+
+def no_session_left(server: Server, dbname: str, patience: float = 3) -> None:
+    """Fail if somebody is still connected to the database, and say who."""
+    # A closed connection is still listed for a moment, until its backend has gone.
+    try:
+        wait_until(lambda: not server.sessions(dbname), patience)
+    except AssertionError:
+        lines = [
+            f"  pid {pid}, {application!r}, {state}: {str(query)[:200]}"
+            for pid, application, state, query in server.sessions(dbname)
+        ]
+        if lines:
+            pytest.fail("the test left sessions open:\n" + "\n".join(lines), pytrace=False)
+
+
+def dbname_of(dsn: str) -> str:
+    """The database that a URI names."""
+    return str(conninfo_to_dict(dsn)["dbname"])

@@ -1,0 +1,52 @@
+"""Support for the upgrade tests: databases at the previous release, and migration scripts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from typing import Any
+
+import psycopg
+
+from support.install_methods import NEWEST, pgq
+from support.servers import Server
+
+Connection = psycopg.Connection[Any]
+
+PREVIOUS = f"{int(NEWEST) - 1:04}"
+
+
+@cache
+def script(start: str, end: str) -> bytes:
+    """Return the output of `pgq sql` without its final COMMIT."""
+    text = pgq(None, "sql", "--from", start, "--to", end).out.rstrip()
+    assert text.endswith("commit;")
+    return text.removesuffix("commit;").encode()
+
+
+def migrate(conn: Connection, start: str = PREVIOUS, end: str = NEWEST) -> None:
+    """Run the migration script on an autocommit connection, and commit it."""
+    conn.execute(script(start, end))
+    conn.commit()
+
+
+@contextmanager
+def installed(server: Server, release: str, setup: str = "") -> Iterator[str]:
+    """Create a database at `release`, run `setup` in it, and yield its name."""
+    with server.database(prefix="pgq_template") as name:
+        with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
+            migrate(conn, "base", release)
+            conn.execute(f"set search_path = pgq_sql; {setup}".encode())
+        yield name
+
+
+def column(conn: Connection, query: str, *values: object) -> list[Any]:
+    """Return the first column of every row."""
+    return [row[0] for row in conn.execute(query.encode(), values or None)]
+
+
+def value(conn: Connection, query: str, *values: object) -> Any:
+    """Return the first column of the only row."""
+    (only,) = column(conn, query, *values)
+    return only
