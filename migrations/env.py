@@ -21,8 +21,8 @@ from alembic.util import CommandError
 from sqlalchemy import Connection, NullPool, create_engine
 from sqlalchemy.exc import DBAPIError
 
-from pgq_sql import _install
-from pgq_sql._releases import BASE
+from pgq_sql._schema import _install
+from pgq_sql._schema._releases import BASE
 from pgq_sql.alembic import execute
 from pgq_sql.errors import PgqError
 

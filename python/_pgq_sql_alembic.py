@@ -65,7 +65,7 @@ def _reject_queue_table(connection: Connection, name: str, consequence: str) -> 
         return
     from alembic.util import CommandError
 
-    from pgq_sql._search_path import ADVICE, queue_tables
+    from pgq_sql._schema._search_path import ADVICE, queue_tables
 
     if schema := queue_tables(connection).get((None, name)):
         raise CommandError(

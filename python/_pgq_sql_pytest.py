@@ -62,7 +62,7 @@ def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
 @pytest.fixture(scope="session")
 def pgq_migrate() -> Callable[[str], object]:
     """What fills the template, given its URI: the queue's schema. Override it to add your own."""
-    from pgq_sql import _install
+    from pgq_sql._schema import _install
 
     return _install.migrate
 

@@ -98,7 +98,7 @@ def render() -> str:
 def _aliases(names: list[str]) -> Iterator[str]:
     """What stands for several types: where it is defined says what it is for."""
     for name in names:
-        for path in sorted((ROOT / "python" / "pgq_sql").glob("_*.py")):
+        for path in sorted((ROOT / "python" / "pgq_sql").rglob("_*.py")):
             body = ast.parse(path.read_text()).body
             for one, after in pairwise(body):
                 if isinstance(one, ast.AnnAssign) and ast.unparse(one.target) == name:

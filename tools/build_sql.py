@@ -21,8 +21,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from pgq_sql import _install
-from pgq_sql._releases import BASE, FIRST, split
+from pgq_sql._schema import _install
+from pgq_sql._schema._releases import BASE, FIRST, split
 
 ROOT = Path(__file__).resolve().parents[1]
 SINGLE = "sql/pgq_sql.sql"

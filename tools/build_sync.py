@@ -1,4 +1,4 @@
-"""Write python/pgq_sql/_sync from _async; --check only says whether it is fresh."""
+"""Write python/pgq_sql/client/_sync from _async; --check only says whether it is fresh."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import unasync
 
 ROOT = Path(__file__).resolve().parents[1]
-PACKAGE = ROOT / "python" / "pgq_sql"
+PACKAGE = ROOT / "python" / "pgq_sql" / "client"
 SOURCE, TARGET = PACKAGE / "_async", PACKAGE / "_sync"
 
 # What is not simply the name without Async, as unasync knows it.

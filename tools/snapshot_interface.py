@@ -15,7 +15,7 @@ from pathlib import Path
 import psycopg
 
 from interface import Interface, describe
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from pgq_sql.testing._servers import embedded
 
 FOLDER = Path(__file__).resolve().parents[1] / "tests" / "interface"

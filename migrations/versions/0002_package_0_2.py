@@ -2,7 +2,7 @@
 
 from alembic import op
 
-from pgq_sql import _releases
+from pgq_sql._schema import _releases
 from pgq_sql.alembic import execute
 
 revision = "0002"

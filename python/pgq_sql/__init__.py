@@ -1,11 +1,6 @@
 """A job queue in PostgreSQL: the binding for Python."""
 
-from ._consumers import BatchConsumer, Consumer, Handlers
-from ._jobs import Batch, Lost, RunningJob
-from ._joining import AsyncJoinable, Joinable
-from ._schedules import Schedule
-from ._settlements import DeadLetter, Retry, Snooze
-from ._tasks import AsyncBatch, AsyncHandlers, AsyncRunningJob
+from ._db._caller_transaction import AsyncJoinable, Joinable
 from .client import AsyncClient, Client
 from .errors import (
     Closed,
@@ -41,6 +36,11 @@ from .models import (
 )
 from .trees import Tree
 from .worker import AsyncWorker, Report, Worker
+from .worker._async_runner import AsyncBatch, AsyncHandlers, AsyncRunningJob
+from .worker._consumers import BatchConsumer, Consumer, Handlers
+from .worker._jobs import Batch, Lost, RunningJob
+from .worker._schedules import Schedule
+from .worker._settlements import DeadLetter, Retry, Snooze
 
 __all__ = [
     "AsyncBatch",

@@ -26,9 +26,9 @@ from functools import partial
 from textwrap import shorten
 from typing import Any, Protocol
 
-from . import _search_path
-from ._install import SCHEMA, InstallError, apply, at_least, at_most, resolve, script
-from ._releases import BASE, after
+from ._schema import _search_path
+from ._schema._install import SCHEMA, InstallError, apply, at_least, at_most, resolve, script
+from ._schema._releases import BASE, after
 
 __all__ = ["InstallError", "configure", "downgrade", "include_name", "upgrade"]
 

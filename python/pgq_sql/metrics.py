@@ -16,9 +16,9 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 from . import AsyncWorker, Client, PgqError, QueueState, Worker
-from ._decorating import HandlerKind, Work, around, jobs_of
-from ._outage import Outage
-from ._views import all_stats
+from .client._views import all_stats
+from .worker._decorators import HandlerKind, Work, around, jobs_of
+from .worker._reconnect import Outage
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
 OUTCOMES = ("acked", "retried", "dead", "released", "lost")

@@ -27,8 +27,8 @@ from opentelemetry.trace import Link, Span, SpanKind, Status, StatusCode
 from opentelemetry.util.types import AttributeValue
 
 from . import AsyncClient, Client, DeadLetter, Job, Retry, Snooze
-from ._decorating import HandlerKind, Work, around, jobs_of
-from ._joining import AsyncJoinable, Joinable
+from ._db._caller_transaction import AsyncJoinable, Joinable
+from .worker._decorators import HandlerKind, Work, around, jobs_of
 
 Row: TypeAlias = tuple[Any, ...]
 

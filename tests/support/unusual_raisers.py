@@ -12,7 +12,7 @@ from datetime import timedelta
 from typing import Any
 
 from pgq_sql import DeadLetter, Retry, Snooze
-from pgq_sql._settlements import LONGEST
+from pgq_sql.worker._settlements import LONGEST
 from support.unusual_exceptions import (
     CASES,
     HOUR,

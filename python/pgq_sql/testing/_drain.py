@@ -9,19 +9,19 @@ from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
 
-from .._consumers import AnyConsumer, BatchConsumer, Handlers
-from .._exchange import Ask, Exchange
-from .._jobs import Batch, Hand, HeldJob, RunningJob
-from .._leases import Leases
-from .._looks import Source
-from .._outage import Outage
-from .._outcomes import TOO_LARGE, outcome
-from .._settlements import DeadLetter, Retry, Settlement, Snooze, ended, failed, unreadable
-from .._tasks import AsyncBatch, AsyncHandlers, AsyncRunningJob
-from .._watch import Patience, Watch
 from ..client import AsyncClient, Client
 from ..models import Job
 from ..worker import AsyncWorker, Worker
+from ..worker._async_runner import AsyncBatch, AsyncHandlers, AsyncRunningJob
+from ..worker._consumers import AnyConsumer, BatchConsumer, Handlers
+from ..worker._jobs import Batch, Hand, HeldJob, RunningJob
+from ..worker._leases import Leases
+from ..worker._outcomes import TOO_LARGE, outcome
+from ..worker._polling import Source
+from ..worker._reconnect import Outage
+from ..worker._round_trip import Ask, Exchange
+from ..worker._settlements import DeadLetter, Retry, Settlement, Snooze, ended, failed, unreadable
+from ..worker._watchdog import Patience, Watch
 from ._asserts import every_job
 
 log = logging.getLogger("pgq_sql.testing")

@@ -10,8 +10,8 @@ import psycopg
 import pytest
 from typer.testing import CliRunner
 
-from pgq_sql import Client, Finding, _cli_doctor
-from pgq_sql.cli import app
+from pgq_sql import Client, Finding
+from pgq_sql.cli import _doctor, app
 from support.fixtures import dbname_of
 from support.install_methods import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
@@ -79,26 +79,26 @@ def test_not_reachable() -> None:
 
 
 def test_clocks(monkeypatch: pytest.MonkeyPatch, database: str, client: Client) -> None:
-    ahead, unsure = _cli_doctor._ahead(client)
+    ahead, unsure = _doctor._ahead(client)
     assert abs(ahead) <= unsure + 0.1
     looks = iter([(-12.34, 0.01), (9.0, 5.0), (99.0, 80.0)])
-    monkeypatch.setattr(_cli_doctor, "_ahead", lambda _: next(looks))
+    monkeypatch.setattr(_doctor, "_ahead", lambda _: next(looks))
     (found,) = doctor(database)
     assert (found["severity"], found["finding"]) == ("warning", "clocks differ")
     assert "12.3 s ahead of" in found["detail"]
     # On a slow line nobody can tell.
-    monkeypatch.setattr(_cli_doctor, "_ahead", lambda _: (3.0, 1.5))
+    monkeypatch.setattr(_doctor, "_ahead", lambda _: (3.0, 1.5))
     assert doctor(database) == []
-    monkeypatch.setattr(_cli_doctor, "_ahead", lambda _: (4.0, 1.5))
+    monkeypatch.setattr(_doctor, "_ahead", lambda _: (4.0, 1.5))
     assert "4.0 s behind" in doctor(database)[0]["detail"]
 
 
 def test_notifications_that_do_not_arrive(
     monkeypatch: pytest.MonkeyPatch, database: str, client: Client
 ) -> None:
-    monkeypatch.setattr(_cli_doctor, "HEARS_WITHIN", 0.1)
-    monkeypatch.setattr(_cli_doctor, "view_rows", lambda *_: [])
-    (found,) = _cli_doctor._notifications(client)
+    monkeypatch.setattr(_doctor, "HEARS_WITHIN", 0.1)
+    monkeypatch.setattr(_doctor, "view_rows", lambda *_: [])
+    (found,) = _doctor._notifications(client)
     assert (found.severity, found.finding) == ("warning", "no notifications")
     assert "swallows" in found.detail
     assert "--listener-dsn" in found.hint
@@ -116,7 +116,7 @@ def test_through_a_pooler(
     server: Server,
     database: str,
 ) -> None:
-    monkeypatch.setattr(_cli_doctor, "HEARS_WITHIN", patience)
+    monkeypatch.setattr(_doctor, "HEARS_WITHIN", patience)
     with Pgbouncer(server, mode, size=2) as pooler:
         dsn = pooler.dsn(dbname_of(database))
         found = doctor(dsn)

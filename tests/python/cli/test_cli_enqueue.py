@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from pgq_sql import Client, _cli_enqueue
-from pgq_sql.cli import app
+from pgq_sql import Client
+from pgq_sql.cli import _enqueue, app
 from support.install_methods import Done, pgq, run
 from support.servers import Connection
 
@@ -84,7 +84,7 @@ class TestEnqueue:
         assert job.run_at - job.enqueued_at == timedelta(days=1)
 
     def test_an_option_for_each_argument(self) -> None:
-        ours = set(inspect.signature(_cli_enqueue.enqueue).parameters)
+        ours = set(inspect.signature(_enqueue.enqueue).parameters)
         theirs = set(inspect.signature(Client.enqueue).parameters)
         # options is the place where later releases of the schema grow before the client does.
         assert theirs - ours == {"self", "options", "conn"}
@@ -105,7 +105,7 @@ class TestEnqueue:
         assert rows == [(number,), (number,), ("9" * 5000,)]
 
     def test_many(self, database: str, client: Client) -> None:
-        count = 2 * _cli_enqueue.BATCH + 5
+        count = 2 * _enqueue.BATCH + 5
         text = "".join(f"{number}\n\n" for number in range(count))
         told = typed(database, text, "enqueue", "mails", "--many", "-", "--priority", "4").out
         assert told == f"{count} jobs: 1 to {count}\n"
@@ -132,7 +132,7 @@ class TestEnqueue:
         assert told.code == 2
         assert "line 3" in told.err
         client.alter_queue("mails", max_payload=100)
-        text = "1\n" * _cli_enqueue.BATCH + f'"{"x" * 200}"\n'
+        text = "1\n" * _enqueue.BATCH + f'"{"x" * 200}"\n'
         told = typed(database, text, "enqueue", "mails", "--many", "-", fails=True)
         assert (told.code, told.out) == (1, "")
         assert told.err.count("\n") == 1
@@ -141,7 +141,7 @@ class TestEnqueue:
     def test_dedup_by_a_field(
         self, monkeypatch: pytest.MonkeyPatch, database: str, client: Client, tmp_path: Path
     ) -> None:
-        monkeypatch.setattr(_cli_enqueue, "BATCH", 2)
+        monkeypatch.setattr(_enqueue, "BATCH", 2)
         pgq(database, "enqueue", "mails", '{"id": 1.50}', "--dedup-field", "id")
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n\n{"id": "a b"}\n{"id": 7, "n": 1}\n{"id": 1.50}\n')
@@ -154,7 +154,7 @@ class TestEnqueue:
     def test_groups(
         self, monkeypatch: pytest.MonkeyPatch, database: str, client: Client, tmp_path: Path
     ) -> None:
-        monkeypatch.setattr(_cli_enqueue, "BATCH", 2)
+        monkeypatch.setattr(_enqueue, "BATCH", 2)
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n{"id": "a"}\n{"id": 7}\n')
         for option in ("--group-field id", "--group-key g"):

@@ -17,8 +17,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 from typer.testing import CliRunner
 
-from pgq_sql import Client, _cli_look, _cli_output
-from pgq_sql.cli import app
+from pgq_sql import Client
+from pgq_sql.cli import _inspect, _output, app
 from pgq_sql.models import QueueState
 from support.fixtures import Connect
 from support.install_methods import NEWEST, pgq
@@ -140,7 +140,7 @@ def test_all_of_a_job(database: str, client: Client) -> None:
     told = answer(database, "job", str(job))
     state = client.get_job(job)
     assert state is not None
-    assert told == _cli_output.plain(state)
+    assert told == _output.plain(state)
     assert told["last_error"] == "no such host\nsecond line"
     assert told["ended_at"].endswith("Z")
     assert told["visibility_timeout"] == 30
@@ -303,22 +303,22 @@ def test_top_outlives_the_database(monkeypatch: pytest.MonkeyPatch) -> None:
         def raise_it(_: object) -> None:
             raise error
 
-        monkeypatch.setattr(_cli_look, "all_stats", raise_it)
+        monkeypatch.setattr(_inspect, "all_stats", raise_it)
 
     fail(psycopg.OperationalError("connection refused"))
     client: Any = None
-    found, trouble = _cli_look._look(client, before)
+    found, trouble = _inspect._look(client, before)
     assert found == before
     assert "connection refused" in trouble
     fail(psycopg.errors.InsufficientPrivilege("no"))
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        _cli_look._look(client, before)
+        _inspect._look(client, before)
 
 
 def test_the_sum_of_queues() -> None:
     one = QueueState("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
     two = QueueState("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False)
-    assert _cli_look._all_figures([one, two]) == [
+    assert _inspect._all_figures([one, two]) == [
         ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, "paused"],
         ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, "at least"],
         ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, "at least"],

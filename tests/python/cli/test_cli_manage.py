@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from typer.testing import CliRunner
 
-from pgq_sql import Client, InvalidState, _cli_act
-from pgq_sql.cli import app
+from pgq_sql import Client, InvalidState
+from pgq_sql.cli import _manage, app
 from support.install_methods import pgq
 from support.servers import Connection
 from support.terminal import on_a_terminal, read_until
@@ -168,7 +168,7 @@ def test_discard_asks(typing: bytes, code: int, left: int, database: str, client
 def test_redrive_in_batches(
     batch: int, monkeypatch: pytest.MonkeyPatch, database: str, client: Client
 ) -> None:
-    monkeypatch.setattr(_cli_act, "BATCH", batch)
+    monkeypatch.setattr(_manage, "BATCH", batch)
     ids = buried(client, 1, 2, 3, 4, 5)
 
     def told(*arguments: str) -> Any:
@@ -186,7 +186,7 @@ def test_redrive_in_batches(
 def test_a_batch_that_fails_undoes_the_others(
     monkeypatch: pytest.MonkeyPatch, database: str, client: Client
 ) -> None:
-    monkeypatch.setattr(_cli_act, "BATCH", 2)
+    monkeypatch.setattr(_manage, "BATCH", 2)
     buried(client, 1, 2, 3, 4, 5)
     calls: list[int] = []
     redrive = Client.redrive
@@ -223,7 +223,7 @@ def test_redrive_letters(monkeypatch: pytest.MonkeyPatch, database: str, client:
     (first,) = told("-n", "1")
     assert (first["ordinal"], first["letter_id"]) == (1, letters[0])
     assert [job.payload for job in client.list_jobs(queue="mails")] == ["a"]
-    monkeypatch.setattr(_cli_act, "BATCH", 1)
+    monkeypatch.setattr(_manage, "BATCH", 1)
     result = CliRunner().invoke(app, ["redrive", "--letters", "idle", "--dsn", database])
     rows = [line.split() for line in result.stdout.splitlines()]
     assert rows[0] == ["letter", "queue", "new", "id"]

@@ -11,7 +11,7 @@ import pytest
 import typer
 from rich.console import Console
 
-from pgq_sql import _cli_base, _cli_output, _cli_values
+from pgq_sql.cli import _base, _output, _parsing
 from support.install_methods import pgq
 
 
@@ -19,9 +19,7 @@ def test_a_narrow_terminal_keeps_the_numbers() -> None:
     row = (123456789, "a" * 50, datetime(2030, 1, 1, tzinfo=UTC), "b" * 80, timedelta(seconds=90))
     console = Console(file=io.StringIO(), width=60, force_terminal=True, color_system=None)
     for whole in (False, True):
-        table = _cli_output.grid(
-            ("id", "queue", "due at", "payload", "age"), [row], 60, whole=whole
-        )
+        table = _output.grid(("id", "queue", "due at", "payload", "age"), [row], 60, whole=whole)
         with console.capture() as capture:
             console.print(table)
         shown = capture.get()
@@ -35,7 +33,7 @@ def shown(names: tuple[str, ...], rows: list[tuple[object, ...]], width: int) ->
     console = Console(file=io.StringIO(), width=width, force_terminal=True, color_system=None)
     spare = ("worker", "attempt", "due at")
     with console.capture() as capture:
-        console.print(_cli_output.grid(names, rows, width, spare=spare))
+        console.print(_output.grid(names, rows, width, spare=spare))
     return capture.get()
 
 
@@ -70,12 +68,12 @@ def test_heads_wrap_where_they_do_not_fit() -> None:
 
 
 def test_integers() -> None:
-    assert [_cli_values.integer()(text) for text in ("7", "-3", 5)] == [7, -3, 5]
+    assert [_parsing.integer()(text) for text in ("7", "-3", 5)] == [7, -3, 5]
     for text in ("", "x", "1.0", "1_0", "9" * 20, "٣"):
         with pytest.raises(typer.BadParameter, match="no number"):
-            _cli_values.integer()(text)
+            _parsing.integer()(text)
     with pytest.raises(typer.BadParameter, match="-1 is less than 0"):
-        _cli_values.integer(0)("-1")
+        _parsing.integer(0)("-1")
 
 
 @pytest.mark.parametrize(
@@ -86,9 +84,9 @@ def test_integers() -> None:
     ],
 )
 def test_durations(text: str, seconds: float) -> None:
-    span = _cli_values.duration(text)
+    span = _parsing.duration(text)
     assert span == timedelta(seconds=seconds)
-    assert _cli_values.duration(_cli_output.brief(span)) == span
+    assert _parsing.duration(_output.brief(span)) == span
 
 
 @pytest.mark.parametrize(
@@ -96,18 +94,15 @@ def test_durations(text: str, seconds: float) -> None:
 )
 def test_no_durations(text: str) -> None:
     with pytest.raises(typer.BadParameter):
-        _cli_values.duration(text)
+        _parsing.duration(text)
 
 
 def test_instants() -> None:
-    assert _cli_values.instant("2030-01-31T12:00:00Z") == datetime(2030, 1, 31, 12, tzinfo=UTC)
-    assert (
-        _cli_output.plain(_cli_values.instant("2030-01-31T12:00:00+01:00"))
-        == "2030-01-31T11:00:00Z"
-    )
+    assert _parsing.instant("2030-01-31T12:00:00Z") == datetime(2030, 1, 31, 12, tzinfo=UTC)
+    assert _output.plain(_parsing.instant("2030-01-31T12:00:00+01:00")) == "2030-01-31T11:00:00Z"
     for text in ("2030-01-31T12:00:00", "tomorrow", "2030-01-31"):
         with pytest.raises(typer.BadParameter):
-            _cli_values.instant(text)
+            _parsing.instant(text)
 
 
 def test_usage_in_plain_words(database: str) -> None:
@@ -142,4 +137,4 @@ def test_a_server_that_ends_is_not_reachable() -> None:
         (psycopg.errors.QueryCanceled("timeout"), False),
         (psycopg.errors.UniqueViolation("twice"), False),
     ):
-        assert _cli_base.lost(error) == code
+        assert _base.lost(error) == code

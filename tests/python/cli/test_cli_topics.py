@@ -9,7 +9,8 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client, _cli_topics
+from pgq_sql import Client
+from pgq_sql.cli import _topics
 from support.install_methods import pgq
 
 
@@ -84,7 +85,7 @@ def test_strict(database: str, client: Client) -> None:
 
 @pytest.mark.parametrize("name", ["publish", "subscribe", "unsubscribe"])
 def test_an_option_for_each_argument(name: str) -> None:
-    ours = set(inspect.signature(getattr(_cli_topics, name)).parameters)
+    ours = set(inspect.signature(getattr(_topics, name)).parameters)
     theirs = set(inspect.signature(getattr(Client, name)).parameters)
     assert theirs - ours <= {"self", "options", "conn"}
     assert ours - theirs == {"dsn", "schema", "as_json"}

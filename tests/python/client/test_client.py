@@ -13,8 +13,8 @@ from psycopg import conninfo, sql
 
 import pgq_sql
 from pgq_sql import Client, Enqueued, Job, Outcome, Swept
-from pgq_sql._adapt import EARLIEST, EPOCH, LATEST, InstantLoader
-from pgq_sql._json import dumps
+from pgq_sql._db._json import dumps
+from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, InstantLoader
 from support.fixtures import Connect
 from support.servers import Connection
 

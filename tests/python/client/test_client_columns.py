@@ -3,7 +3,7 @@
 import re
 
 from pgq_sql import Client
-from pgq_sql._columns import COLUMNS
+from pgq_sql._db._columns import COLUMNS
 from support.servers import ROOT
 
 RESULT_COLUMNS = """

@@ -27,7 +27,7 @@ from pgq_sql import (
     Swept,
     TreeJob,
 )
-from pgq_sql._statements import MAY_BE_NULL, OTHER_TYPES, REQUIRED_BY, TYPES, type_of
+from pgq_sql._db._statements import MAY_BE_NULL, OTHER_TYPES, REQUIRED_BY, TYPES, type_of
 from support.servers import Connection
 
 # What the client has of its own.

@@ -8,8 +8,9 @@ import psycopg2
 import pytest
 from typer.testing import CliRunner
 
-from pgq_sql import AsyncClient, AsyncWorker, Client, VersionMismatch, Worker, _install, _releases
-from pgq_sql._versions import PACKAGE
+from pgq_sql import AsyncClient, AsyncWorker, Client, VersionMismatch, Worker
+from pgq_sql._schema import _install, _releases
+from pgq_sql._schema._versions import PACKAGE
 from pgq_sql.cli import app
 from pgq_sql.errors import _ADDED_IN
 from support.install_methods import NEWEST, pgq

@@ -11,8 +11,8 @@ from psycopg.rows import dict_row
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, QueueNotFound, Schedule, Worker
-from pgq_sql._sync import isolation
-from pgq_sql._views import view_rows
+from pgq_sql.client._sync import isolation
+from pgq_sql.client._views import view_rows
 from pgq_sql.testing import drain
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import wait_until

@@ -15,10 +15,10 @@ from hypothesis import strategies as st
 
 import pgq_sql
 from pgq_sql import AsyncClient, Client
-from pgq_sql._install import migrate
-from pgq_sql._joining import async_joined, joined
-from pgq_sql._records import as_records
-from pgq_sql._statements import TYPES
+from pgq_sql._db._caller_transaction import async_joined, joined
+from pgq_sql._db._records import as_records
+from pgq_sql._db._statements import TYPES
+from pgq_sql._schema._install import migrate
 from support.drivers import DRIVERS, Theirs, native, url
 
 ODD = "ä ' \" \\ \\' % %% %s %(queue)s :queue ::text $1 {,} NULL \n é😀"

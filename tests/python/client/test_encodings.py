@@ -15,7 +15,7 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
-from pgq_sql._charsets import can_store, decode
+from pgq_sql._db._charsets import can_store, decode
 from pgq_sql.testing import drain
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import install

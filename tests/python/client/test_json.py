@@ -14,7 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from pgq_sql import InvalidArgument, InvalidJson
-from pgq_sql._json import dumps, loads
+from pgq_sql._db._json import dumps, loads
 
 Pair = namedtuple("Pair", "a b")
 

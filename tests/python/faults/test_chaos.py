@@ -23,7 +23,7 @@ from harness.load.chaos import FAULTS, Chaos, Plan
 from harness.load.chaos_ledger import Tally, count, watch
 from harness.load.soak import Soak
 from pgq_sql import AsyncClient, Client
-from pgq_sql._conninfo import lives
+from pgq_sql._db._conninfo import lives
 from support.fixtures import CHOICE
 from support.injection import patch
 from support.private_server import PrivateServer, bindir_for

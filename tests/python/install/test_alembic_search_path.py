@@ -12,7 +12,8 @@ from alembic.config import Config
 from alembic.util import CommandError
 from psycopg import sql
 
-from pgq_sql import Client, _install
+from pgq_sql import Client
+from pgq_sql._schema import _install
 from support.install_methods import NEWEST, ODD, alembic, application, psql, revision, run
 
 ENV = """\

@@ -20,7 +20,7 @@ from alembic.operations import Operations
 from sqlalchemy.exc import DBAPIError, SAWarning
 
 import pgq_sql.alembic
-from pgq_sql._install import UnknownRelease
+from pgq_sql._schema._install import UnknownRelease
 from support import catalog
 from support.install_methods import NEWEST, ODD, alembic, application, pgq, psql, revision
 from support.servers import ROOT

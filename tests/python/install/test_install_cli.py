@@ -12,7 +12,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from support.fixtures import dbname_of
 from support.install_methods import NEWEST, ODD, pgq, run
 from support.servers import Server

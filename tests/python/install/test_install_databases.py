@@ -6,7 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
-from pgq_sql import VersionMismatch, _install, _versions
+from pgq_sql import VersionMismatch
+from pgq_sql._schema import _install, _versions
 from support.fixtures import dbname_of
 from support.install_methods import NEWEST, alembic, application, pgq
 from support.servers import ROOT, wait_until

@@ -124,7 +124,7 @@ def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None
 def test_what_is_in_the_packages(packages: Packages) -> None:
     files = set(zipfile.ZipFile(packages.wheel).namelist())
     modules = {path.relative_to(ROOT / "python").as_posix() for path in SOURCES.rglob("*.py")}
-    assert {name for name in modules if name.startswith("pgq_sql/_async/")}  # it has looked
+    assert {name for name in modules if name.startswith("pgq_sql/client/_async/")}  # it has looked
     migrations = {
         path.relative_to(ROOT / "migrations").as_posix()
         for pattern in ("*.py", "releases/**/*.sql", "releases/SHA256SUMS")

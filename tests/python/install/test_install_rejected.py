@@ -10,7 +10,8 @@ from typing import Any, LiteralString
 import psycopg
 import pytest
 
-from pgq_sql import VersionMismatch, _install, _releases
+from pgq_sql import VersionMismatch
+from pgq_sql._schema import _install, _releases
 from support import catalog
 from support.fixtures import dbname_of
 from support.install_methods import NEWEST, Done, alembic, application, pgq, psql

@@ -25,7 +25,7 @@ from psycopg import sql
 from sqlalchemy.exc import ProgrammingError, StatementError
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from pgq_sql import _install, _releases
+from pgq_sql._schema import _install, _releases
 from pgq_sql.alembic import execute
 from support.install_methods import NEWEST, alembic, application, psql, revision
 from support.servers import ROOT, Server

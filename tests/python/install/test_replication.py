@@ -9,7 +9,7 @@ import psycopg
 import pytest
 from psycopg import sql
 
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
 from support.restore import goes_on, live, same_rows

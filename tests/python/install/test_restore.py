@@ -3,7 +3,7 @@
 import psycopg
 import pytest
 
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
 from support.install_methods import NEWEST, alembic, pgq, psql, run
 from support.restore import goes_on, live, login, programs, same_rows

@@ -38,7 +38,7 @@ from pgq_sql import (
     Snooze,
     Worker,
 )
-from pgq_sql._sync.connections import open_connection
+from pgq_sql.client._sync.connections import open_connection
 from pgq_sql.metrics import JOB_SECONDS, QueueMetrics, WorkerMetrics, timed
 from pgq_sql.testing import drain
 from support.fixtures import AsRole

@@ -16,7 +16,8 @@ import psycopg
 import psycopg_pool
 import pytest
 
-from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker, Client, Report, Worker, _listener
+from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker, Client, Report, Worker
+from pgq_sql.worker import _listener
 from support.fixtures import dbname_of
 from support.pgbouncer import PROGRAM, SESSIONS_OWN, Pgbouncer
 from support.servers import ROOT, Connection, Server, wait_until

@@ -3,7 +3,7 @@
 import psycopg
 import pytest
 
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from support.servers import ROOT
 
 CLAIM = "select token >> 32 from {0}.enqueue('q'), lateral {0}.claim('q', outcome)"

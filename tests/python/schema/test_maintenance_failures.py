@@ -4,7 +4,7 @@ import psycopg
 import pytest
 
 from harness.races.interleaving import CLOCK
-from pgq_sql import _install
+from pgq_sql._schema import _install
 from support.install_methods import pgq
 
 CLAIM = "select payload from pgq_sql.claim('q', 'w')"

@@ -17,7 +17,7 @@ from alembic import command
 from alembic.config import Config
 
 import build_sql
-from pgq_sql import _install, _releases
+from pgq_sql._schema import _install, _releases
 from support import catalog
 from support.install_methods import psql, run
 from support.servers import ROOT

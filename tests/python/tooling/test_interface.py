@@ -5,7 +5,8 @@ import typer
 
 import pgq_sql
 from interface import describe, describe_command, describe_object, describe_sql
-from pgq_sql import _install, cli, errors
+from pgq_sql import cli, errors
+from pgq_sql._schema import _install
 from snapshot_interface import FOLDER, incompatibilities, parse, render
 
 SNAPSHOTS = {path.stem: parse(path.read_text("utf-8")) for path in sorted(FOLDER.glob("*.txt"))}

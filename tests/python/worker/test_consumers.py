@@ -26,8 +26,8 @@ from pgq_sql import (
     Snooze,
     Worker,
 )
-from pgq_sql._consumers import AnyConsumer
-from pgq_sql._looks import AT_ONCE, Source, shares
+from pgq_sql.worker._consumers import AnyConsumer
+from pgq_sql.worker._polling import AT_ONCE, Source, shares
 from support.consumers import EFFECTS, ERRORS, NOW, run_async
 from support.servers import Connection, wait_until
 from support.sql import scalar

@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 
 from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker, Client, Report, RunningJob, Worker
-from pgq_sql._dispatcher import Dispatcher
+from pgq_sql.worker._dispatcher import Dispatcher
 from support.proxy import Proxy
 from support.resources import PATIENCE, files, threads
 from support.servers import Connection, wait_until

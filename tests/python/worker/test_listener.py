@@ -10,7 +10,8 @@ from datetime import timedelta
 import psycopg
 import pytest
 
-from pgq_sql import Client, Worker, _listener
+from pgq_sql import Client, Worker
+from pgq_sql.worker import _listener
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
 from support.servers import Connection, Server, install, wait_until

@@ -16,8 +16,10 @@ from typing import Any
 
 import pytest
 
-from pgq_sql import Client, _line, _listener
-from pgq_sql._watch import Patience, Unanswered, Watch
+from pgq_sql import Client
+from pgq_sql._db import _socket_abort
+from pgq_sql.worker import _listener
+from pgq_sql.worker._watchdog import Patience, Unanswered, Watch
 from support.proxied_worker import PATIENCE, Work, all_done, at_work, both, effects, mended
 from support.proxy import Proxy
 from support.servers import Connection, wait_until
@@ -54,7 +56,7 @@ def no_thread_left() -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Patience.__init__, "__defaults__", (BOUND,))
-    monkeypatch.setattr(_line, "CANCEL_PATIENCE", ASKING)
+    monkeypatch.setattr(_socket_abort, "CANCEL_PATIENCE", ASKING)
 
 
 @pytest.fixture
@@ -167,7 +169,7 @@ ASKS = """\
 import sys, psycopg
 from pgq_sql import _line
 from pgq_sql._watch import Patience, Unanswered, Watch
-_line.CANCEL_PATIENCE = 0.2
+_socket_abort.CANCEL_PATIENCE = 0.2
 conn = psycopg.connect(sys.argv[1], autocommit=True)
 print("connected", flush=True)
 sys.stdin.readline()

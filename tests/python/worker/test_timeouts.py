@@ -20,8 +20,8 @@ from pgq_sql import (
     Report,
     RunningJob,
     Worker,
-    _watch,
 )
+from pgq_sql.worker import _watchdog
 from support.consumers import EFFECTS, ERRORS, NOW, run_async
 from support.servers import Connection, wait_until
 from support.sql import scalar
@@ -157,7 +157,7 @@ class TestTimeout:
         self, client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """Somebody holds the row of the job: the others do not wait for him for ever."""
-        monkeypatch.setattr(_watch.Patience.__init__, "__defaults__", (1.0,))
+        monkeypatch.setattr(_watchdog.Patience.__init__, "__defaults__", (1.0,))
         client.create_queue("r")
         quick = Record()
 

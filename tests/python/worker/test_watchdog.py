@@ -11,9 +11,9 @@ from collections.abc import Iterator
 import psycopg
 import pytest
 
-from pgq_sql._bell import Bell
-from pgq_sql._line import Line
-from pgq_sql._watch import Patience, Unanswered, Watch
+from pgq_sql._db._socket_abort import Line
+from pgq_sql.worker._wakeup import Bell
+from pgq_sql.worker._watchdog import Patience, Unanswered, Watch
 from support.fixtures import Connect
 from support.servers import Connection, wait_until
 from support.sql import scalar

@@ -12,7 +12,8 @@ import psycopg_pool
 import pytest
 
 import pgq_sql
-from pgq_sql import Client, Report, RunningJob, Worker, _looks
+from pgq_sql import Client, Report, RunningJob, Worker
+from pgq_sql.worker import _polling
 from support.servers import Connection, wait_until
 from support.workers import PATIENCE, Record, listening, messages, running, states
 
@@ -37,7 +38,7 @@ def no_thread_left() -> Iterator[None]:
 @pytest.fixture
 def no_polling(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a look that finds nothing, nothing but a notification leads to the next one."""
-    monkeypatch.setattr(_looks, "FIRST_PAUSE", NEVER)
+    monkeypatch.setattr(_polling, "FIRST_PAUSE", NEVER)
 
 
 class TestRun:

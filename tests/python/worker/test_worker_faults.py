@@ -12,12 +12,13 @@ from typing import Any
 import psycopg
 import pytest
 
-from pgq_sql import Client, Report, RunningJob, Worker, _looks
-from pgq_sql._dispatcher import Dispatcher
-from pgq_sql._log import log
-from pgq_sql._outage import LONGEST_PAUSE, Outage
-from pgq_sql._sync.connections import OwnConnections
-from pgq_sql._watch import Patience, Watch
+from pgq_sql import Client, Report, RunningJob, Worker
+from pgq_sql.client._sync.connections import OwnConnections
+from pgq_sql.worker import _polling
+from pgq_sql.worker._dispatcher import Dispatcher
+from pgq_sql.worker._log import log
+from pgq_sql.worker._reconnect import LONGEST_PAUSE, Outage
+from pgq_sql.worker._watchdog import Patience, Watch
 from support.servers import Connection, wait_until
 from support.workers import (
     PATIENCE,
@@ -52,7 +53,7 @@ def no_thread_left() -> Iterator[None]:
 @pytest.fixture
 def no_polling(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a look that finds nothing, nothing but a notification leads to the next one."""
-    monkeypatch.setattr(_looks, "FIRST_PAUSE", NEVER)
+    monkeypatch.setattr(_polling, "FIRST_PAUSE", NEVER)
 
 
 class TestLeases:

@@ -10,8 +10,9 @@ from datetime import timedelta
 import psycopg_pool
 import pytest
 
-from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, RunningJob, Worker, _watch
-from pgq_sql._exchange import Exchange
+from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, RunningJob, Worker
+from pgq_sql.worker import _watchdog
+from pgq_sql.worker._round_trip import Exchange
 from support.fixtures import Connect
 from support.servers import Connection, wait_until
 from support.sql import scalar
@@ -74,7 +75,7 @@ class TestLocks:
 
     @pytest.fixture(autouse=True)
     def hasty(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(_watch.Patience.__init__, "__defaults__", (2.0,))
+        monkeypatch.setattr(_watchdog.Patience.__init__, "__defaults__", (2.0,))
 
     def test_the_leases_of_the_others_are_kept(self, client: Client, connect: Connect) -> None:
         gate = Gate()

@@ -12,8 +12,8 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, Report, RunningJob, Worker
-from pgq_sql._exchange import Ask, Exchange
-from pgq_sql._settlements import Settlement
+from pgq_sql.worker._round_trip import Ask, Exchange
+from pgq_sql.worker._settlements import Settlement
 from support.fixtures import AsRole
 from support.servers import Connection, wait_until
 from support.workers import PATIENCE, Gate, Record, listening, messages, running, states

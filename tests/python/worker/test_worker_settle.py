@@ -11,7 +11,7 @@ import pytest
 
 import pgq_sql
 from pgq_sql import Client, DeadLetter, Report, Retry, RunningJob, Snooze, Worker
-from pgq_sql._settlements import ERROR_LIMIT
+from pgq_sql.worker._settlements import ERROR_LIMIT
 from support.servers import Connection, wait_until
 from support.workers import Record, states
 

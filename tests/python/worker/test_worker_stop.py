@@ -13,7 +13,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client, Report, RunningJob, Worker
-from pgq_sql._dispatcher import Dispatcher
+from pgq_sql.worker._dispatcher import Dispatcher
 from support.servers import Connection, wait_until
 from support.workers import PATIENCE, Gate, Record, running, states
 

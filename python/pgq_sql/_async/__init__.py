@@ -1,9 +1,0 @@
-"""The clients' methods, for asyncio. `make sync` writes `_sync` from here: edit only this."""
-
-from .consume import Consuming
-from .control import Controlling
-from .look import Looking
-from .produce import Producing
-from .schedules import Scheduling
-
-__all__ = ["Consuming", "Controlling", "Looking", "Producing", "Scheduling"]

@@ -1,0 +1,1 @@
+"""Statements, value conversion and driver support."""

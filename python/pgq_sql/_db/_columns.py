@@ -1,0 +1,46 @@
+"""The result columns that the client selects from each function.
+
+A prepared `select *` fails once the result type gains a column. A statement that names its columns
+continues to work.
+"""
+
+from __future__ import annotations
+
+from dataclasses import fields
+from typing import Any
+
+from .. import models
+
+
+def _names(model: type[Any]) -> tuple[str, ...]:
+    return tuple(field.name for field in fields(model))
+
+
+COLUMNS: dict[str, tuple[str, ...]] = {
+    "ack_many": _names(models.Outcome),
+    "blocked_groups": _names(models.BlockedGroup),
+    "child_counts": _names(models.ChildCount),
+    "child_results": _names(models.Child),
+    "claim": _names(models.Job),
+    "claim_group": _names(models.Job),
+    "count_jobs": _names(models.JobCount),
+    "dead_letter_many": _names(models.Outcome),
+    "doctor": _names(models.Finding),
+    "enqueue": _names(models.Enqueued),
+    "enqueue_many": _names(models.Outcome),
+    "enqueue_tree": _names(models.TreeJob),
+    "get_job": _names(models.JobState),
+    "heartbeat": _names(models.Heartbeat),
+    "heartbeat_many": _names(models.Extension),
+    "list_jobs": _names(models.JobState),
+    "next_runs": ("run_at",),
+    "pop": _names(models.Job),
+    "queue_stats": _names(models.QueueState),
+    "redrive": _names(models.Outcome),
+    "redrive_queue": _names(models.Letter),
+    "release_many": _names(models.Outcome),
+    "retry_many": _names(models.Outcome),
+    "sweep": _names(models.Swept),
+    "test_routing": _names(models.Route),
+}
+"""A function that is not listed returns a single value."""

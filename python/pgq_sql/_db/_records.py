@@ -1,0 +1,153 @@
+"""A form of call that depends on neither the driver nor `client_encoding`.
+
+Arguments are sent as ASCII text and cast by the server. Each row is returned as one bytea: a record
+in PostgreSQL's binary format, with text in the server encoding. The client decodes that text,
+because one value that the server cannot convert would fail the whole statement.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64encode
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any
+
+import psycopg
+from psycopg import abc
+from psycopg.adapt import AdaptersMap, PyFormat, Transformer
+from psycopg.postgres import types
+from psycopg.pq import Format
+
+from ._charsets import UNMAPPED, decode
+from ._conninfo import AnyConnection
+from ._json import Loads, Unreadable
+from ._loaders import loaders, text_loader
+
+Texts = dict[str, str | None]
+
+ARGUMENT_OR_PERCENT = re.compile(r"%(?:\((\w+)\)s|%)")
+
+# record_send converts text to client_encoding. The columns before and after it change that setting
+# and restore it, so neither the driver nor a pooler sees a change. OFFSET 0 makes the server
+# evaluate the subquery's row first.
+_AS_RECORDS = """\
+select
+  case when client <> wanted then pg_catalog.set_config('client_encoding', wanted, true) end,
+  pg_catalog.record_send(r),
+  case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end,
+  pg_catalog.textsend(wanted || ' ' || client)
+from (
+  select r, pg_catalog.pg_client_encoding()::text as client,
+    case when pg_catalog.getdatabaseencoding() in {unmapped} then 'UTF8'
+      else pg_catalog.getdatabaseencoding()::text end as wanted
+  from ({call}) r offset 0) s"""
+
+
+def is_utf8(conn: AnyConnection) -> bool:
+    """Whether both the server and the client encoding are UTF8, so that no text is converted."""
+    status = conn.pgconn.parameter_status
+    return status(b"server_encoding") == status(b"client_encoding") == b"UTF8"
+
+
+def server_encoding(conn: AnyConnection) -> str:
+    """Return the database's encoding, without a round trip."""
+    return (conn.pgconn.parameter_status(b"server_encoding") or b"UTF8").decode()
+
+
+def as_records(statement: bytes, values: Mapping[str, object]) -> tuple[str, Texts]:
+    """Rewrite a statement and its arguments. `Reader` reads the result."""
+    arguments = texts(values)
+    encoded = {
+        name: b64encode(text.encode()).decode()
+        for name, text in arguments.items()
+        if text is not None and not text.isascii()
+    }
+    return _rewritten(statement, frozenset(encoded)), {**arguments, **encoded}
+
+
+@lru_cache(maxsize=1024)
+def _rewritten(statement: bytes, in_base64: frozenset[str]) -> str:
+    def rewrite(found: re.Match[str]) -> str:
+        argument = f"cast({found[0]} as text)" if found[1] else found[0]
+        if found[1] in in_base64:
+            # The result would otherwise take the collation "C" from the encoding's name.
+            converted = f"pg_catalog.convert_from(pg_catalog.decode({argument}, 'base64'), 'UTF8')"
+            return f'({converted} collate pg_catalog."default")'
+        return argument
+
+    call = ARGUMENT_OR_PERCENT.sub(rewrite, statement.decode())
+    return _AS_RECORDS.format(call=call, unmapped=UNMAPPED)
+
+
+def texts(values: Mapping[str, object]) -> Texts:
+    """Return the arguments in PostgreSQL's text format."""
+    transformer = Transformer()
+    return {name: _text(transformer, value) for name, value in values.items()}
+
+
+def _text(transformer: abc.Transformer, value: object) -> str | None:
+    data = None if value is None else transformer.get_dumper(value, PyFormat.TEXT).dump(value)
+    return None if data is None else bytes(data).decode()
+
+
+class Reader:
+    """Reads the result of a statement from `as_records`.
+
+    Undecodable bytes become U+FFFD. With `exact_json`, JSON that has any becomes `Unreadable`.
+    """
+
+    def __init__(self, loads: Loads, *, exact_json: bool = False) -> None:
+        self._loads = loads
+        self._json_errors = "strict" if exact_json else "replace"
+        self._contexts: dict[bytes, _Context] = {}
+
+    def rows(self, fetched: Sequence[Any]) -> list[tuple[Any, ...]]:
+        """Return the rows of the original statement."""
+        return list(map(self.row_maker(), fetched))
+
+    def row_maker(self, _cursor: object = None) -> Callable[[Sequence[Any]], tuple[Any, ...]]:
+        """Return a function that reads the rows of one result. This is a psycopg row factory."""
+        loader: abc.Loader | None = None
+
+        def read(row: Sequence[Any]) -> tuple[Any, ...]:
+            nonlocal loader
+            _, record, _, encodings = row
+            loader = loader or self._record_loader(bytes(encodings))
+            return tuple(loader.load(bytes(record)))
+
+        return read
+
+    def _record_loader(self, encodings: bytes) -> abc.Loader:
+        context = self._contexts.get(encodings)
+        if context is None:
+            context = _Context(self._loads, self._json_errors, *encodings.decode().split())
+            self._contexts[encodings] = context
+        return Transformer(context).get_loader(types["record"].oid, Format.BINARY)
+
+
+class _Context:
+    """A psycopg adaptation context for one pair of server and client encoding."""
+
+    connection = None
+
+    def __init__(self, loads: Loads, json_errors: str, server: str, client: str) -> None:
+        def read_text(data: bytes, errors: str = "replace") -> str:
+            with suppress(UnicodeDecodeError):
+                return decode(data, server)
+            # SQL_ASCII declares no encoding, so bytes that are not UTF-8 may be in the client's.
+            return decode(data, client if server == "SQL_ASCII" else server, errors)
+
+        def read_json(data: bytes) -> object:
+            try:
+                text = read_text(data, json_errors)
+            except UnicodeDecodeError as error:
+                return Unreadable(error)
+            return loads(text)
+
+        self.adapters = AdaptersMap(psycopg.adapters)
+        for name in ("text", "name", "varchar"):
+            self.adapters.register_loader(name, text_loader(read_text))
+        for oid, loader in loaders(read_json):
+            self.adapters.register_loader(oid, loader)

@@ -1,0 +1,9 @@
+"""The clients' methods, for threads. Written by `make sync` from `_async`: edit there."""
+
+from .consume import Consuming
+from .control import Controlling
+from .inspect import Looking
+from .produce import Producing
+from .schedules import Scheduling
+
+__all__ = ["Consuming", "Controlling", "Looking", "Producing", "Scheduling"]

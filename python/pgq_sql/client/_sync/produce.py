@@ -1,0 +1,211 @@
+"""The client's methods that make jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+
+from ..._db._caller_transaction import Joinable
+from ...models import Enqueued, Outcome, TreeJob
+from ...trees import Tree, plain
+from ...words import Backoff, DedupMode, OnDead
+from .base import Caller
+
+_EMPTY: Mapping[str, object] = {}
+
+
+class Producing(Caller):
+    """Makes jobs."""
+
+    def enqueue(
+        self,
+        queue: str,
+        payload: object = _EMPTY,
+        *,
+        priority: int | None = None,
+        delay: timedelta | None = None,
+        run_at: datetime | None = None,
+        max_attempts: int | None = None,
+        visibility_timeout: timedelta | None = None,
+        expires_in: timedelta | None = None,
+        retry_backoff: Backoff | None = None,
+        retry_factor: float | None = None,
+        retry_delay: timedelta | None = None,
+        retry_max_delay: timedelta | None = None,
+        retry_jitter: tuple[float, float] | None = None,
+        group_key: str | None = None,
+        dedup_key: str | None = None,
+        dedup_mode: DedupMode | None = None,
+        dedup_for: timedelta | None = None,
+        dedup_max_wait: timedelta | None = None,
+        parent_id: int | None = None,
+        depends_on: Sequence[int] | None = None,
+        on_dead: OnDead | None = None,
+        headers: Mapping[str, object] | None = None,
+        options: Mapping[str, object] | None = None,
+        conn: Joinable | None = None,
+    ) -> Enqueued:
+        """Put one job into a queue. `delay` wins over `run_at`; the payload is any JSON value.
+
+        Jobs of a queue with the same `group_key` run in turn, in the order of enqueue.
+
+        With `parent_id` it is a child of that job, which runs again when all its children have
+        ended. With `depends_on` it waits until those jobs are done; `on_dead` says what if not.
+
+        While a live job of the queue has the same `dedup_key`, mode 'ignore' keeps that job, and
+        'replace' puts this one in its place unless it runs. With `dedup_for` the key is held for so
+        long, whatever becomes of the job; 'debounce' runs the last one after so long a quiet, or
+        `dedup_max_wait` after the first.
+        """
+        return Enqueued(
+            *self._row(
+                conn,
+                "enqueue",
+                queue=queue,
+                payload=payload,
+                priority=priority,
+                delay=delay,
+                run_at=run_at,
+                max_attempts=max_attempts,
+                visibility_timeout=visibility_timeout,
+                expires_in=expires_in,
+                retry_backoff=retry_backoff,
+                retry_factor=retry_factor,
+                retry_delay=retry_delay,
+                retry_max_delay=retry_max_delay,
+                retry_jitter=retry_jitter,
+                group_key=group_key,
+                dedup_key=dedup_key,
+                dedup_mode=dedup_mode,
+                dedup_for=dedup_for,
+                dedup_max_wait=dedup_max_wait,
+                parent_id=parent_id,
+                depends_on=depends_on,
+                on_dead=on_dead,
+                headers=headers,
+                options=options,
+            )
+        )
+
+    def enqueue_many(
+        self,
+        queue: str,
+        payloads: Sequence[object],
+        *,
+        priorities: Sequence[int | None] | None = None,
+        delays: Sequence[timedelta | None] | None = None,
+        run_ats: Sequence[datetime | None] | None = None,
+        headers: Sequence[Mapping[str, object] | None] | None = None,
+        max_attempts: int | None = None,
+        visibility_timeout: timedelta | None = None,
+        expires_in: timedelta | None = None,
+        retry_backoff: Backoff | None = None,
+        retry_factor: float | None = None,
+        retry_delay: timedelta | None = None,
+        retry_max_delay: timedelta | None = None,
+        retry_jitter: tuple[float, float] | None = None,
+        group_keys: Sequence[str | None] | None = None,
+        dedup_keys: Sequence[str | None] | None = None,
+        dedup_mode: DedupMode | None = None,
+        dedup_for: timedelta | None = None,
+        dedup_max_wait: timedelta | None = None,
+        parent_id: int | None = None,
+        depends_on: Sequence[int] | None = None,
+        on_dead: OnDead | None = None,
+        options: Mapping[str, object] | None = None,
+        conn: Joinable | None = None,
+    ) -> list[Outcome]:
+        """Put many jobs into a queue, all or none; the answers are in the order of `payloads`."""
+        rows = self._rows(
+            conn,
+            "enqueue_many",
+            queue=queue,
+            payloads=payloads,
+            priorities=priorities,
+            delays=delays,
+            run_ats=run_ats,
+            headers=headers,
+            max_attempts=max_attempts,
+            visibility_timeout=visibility_timeout,
+            expires_in=expires_in,
+            retry_backoff=retry_backoff,
+            retry_factor=retry_factor,
+            retry_delay=retry_delay,
+            retry_max_delay=retry_max_delay,
+            retry_jitter=retry_jitter,
+            group_keys=group_keys,
+            dedup_keys=dedup_keys,
+            dedup_mode=dedup_mode,
+            dedup_for=dedup_for,
+            dedup_max_wait=dedup_max_wait,
+            parent_id=parent_id,
+            depends_on=depends_on,
+            on_dead=on_dead,
+            options=options,
+        )
+        return [Outcome(*row) for row in rows]
+
+    def enqueue_tree(
+        self,
+        tree: Tree,
+        *,
+        max_jobs: int | None = None,
+        max_depth: int | None = None,
+        conn: Joinable | None = None,
+    ) -> list[TreeJob]:
+        """Put a job and all its children into their queues, all or none.
+
+        A parent runs when its children have ended: `child_results` tells it how. A tree of more
+        than `max_jobs` (10,000) or `max_depth` levels below its root (50) is refused.
+        """
+        rows = self._rows(
+            conn,
+            "enqueue_tree",
+            tree=plain(tree) if isinstance(tree, dict) else tree,
+            max_jobs=max_jobs,
+            max_depth=max_depth,
+        )
+        return [TreeJob(*row) for row in rows]
+
+    def publish(
+        self,
+        topic: str,
+        payload: object = _EMPTY,
+        *,
+        priority: int | None = None,
+        delay: timedelta | None = None,
+        run_at: datetime | None = None,
+        group_key: str | None = None,
+        headers: Mapping[str, object] | None = None,
+        dedup_key: str | None = None,
+        dedup_mode: DedupMode | None = None,
+        dedup_for: timedelta | None = None,
+        dedup_max_wait: timedelta | None = None,
+        expires_in: timedelta | None = None,
+        strict: bool = False,
+        options: Mapping[str, object] | None = None,
+        conn: Joinable | None = None,
+    ) -> int:
+        """Put a job into each queue that has subscribed to the topic; the answer is how many.
+
+        `strict` refuses a topic to which nobody listens. The jobs' headers say the topic.
+        """
+        answer: int = self._value(
+            conn,
+            "publish",
+            topic=topic,
+            payload=payload,
+            priority=priority,
+            delay=delay,
+            run_at=run_at,
+            group_key=group_key,
+            headers=headers,
+            dedup_key=dedup_key,
+            dedup_mode=dedup_mode,
+            dedup_for=dedup_for,
+            dedup_max_wait=dedup_max_wait,
+            expires_in=expires_in,
+            strict=strict,
+            options=options,
+        )
+        return answer
