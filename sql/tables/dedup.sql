@@ -1,7 +1,7 @@
 -- dedup: who holds a dedup key of a queue, and until when no second job may have it.
 --
 -- Without a window (until is null) that is as long as the job lives, and the row goes with it. A
--- row whose job is gone means nothing then (_take_key takes it over). They are rare: whoever ends a
+-- row whose job is gone means nothing then (_reserve_key takes it over). They are rare: whoever ends a
 -- job removes its row, except where a producer is just passing the key on.
 --
 -- With one, the row outlives its job, and the next window of the key takes it over. Only a key that
@@ -28,7 +28,7 @@ create table dedup (
 create index dedup_sweep on dedup (queue_id, sweep_at) where sweep_at is not null;
 
 comment on table dedup is
-  'Dedup keys in use. Written by enqueue and enqueue_many (_take_key, _give_key); removed with the '
+  'Dedup keys in use. Written by enqueue and enqueue_many (_reserve_key, _assign_key); removed with the '
   'job, or after the window by sweeps.';
 comment on column dedup.queue_id is 'The queue: keys of two queues never meet.';
 comment on column dedup.key is 'As the producer gave it, 1 to 1000 bytes.';

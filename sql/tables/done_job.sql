@@ -36,7 +36,7 @@ alter table done_job replica identity full;
 create index done_job_done_at on done_job (queue_id, done_at);
 
 comment on table done_job is
-  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_keep); '
+  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_finish_jobs); '
   'expired rows are removed by sweep.';
 comment on column done_job.id is 'The job''s id.';
 comment on column done_job.queue_id is 'Its queue.';

@@ -12,7 +12,7 @@
 -- 3,000 jobs a second then fell to 1,500.
 --
 -- A job that may have to wait, for its turn in a group or for other jobs, says so in `turn`: claims
--- look at it closely (_claim_in_order). Null, as in most: any claim may take it.
+-- look at it closely (_claim_grouped). Null, as in most: any claim may take it.
 --
 -- A claim from a group changes `turn`, which is in an index, and so is no HOT update: who has the
 -- group's places is then found at once. When it had to be read off lease_until, in the group's
@@ -86,7 +86,7 @@ comment on column job.turn is
   'when it is given back. 2: has waited. 3: waits for a place. 4: waits for another job, see '
   'waits_for. While it waits, run_at is infinity.';
 comment on column job.awaited is
-  'Whether others may wait for its end: whoever removes it lets them be looked at (_tie_up).';
+  'Whether others may wait for its end: whoever removes it lets them be looked at (_release_keys_and_slots).';
 comment on column job.token is
   'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
 comment on column job.lease_until is 'End of the current lease; null: not claimed.';

@@ -17,10 +17,10 @@ set search_path from current
 as $$
 declare
   ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
-    || _unmarked();
+    || _pending_link_flags();
 begin
   perform set_config(_setting_name('links'), '', true);
-  perform _mark_linked(ids);
+  perform _flag_linked(ids);
   return null;
 end
 $$;
@@ -59,7 +59,7 @@ execute function _link_committed();
 
 comment on table link is
   'Who waits for whom, and what became of those. Inserted by enqueue and enqueue_many; changed by '
-  'whatever ends or redrives a job (_report); removed with the job that waits.';
+  'whatever ends or redrives a job (_record_link_outcome); removed with the job that waits.';
 comment on column link.job_id is
   'The job that waits. 0: nobody; so a job is kept in mind that was lost while a producer was open '
   'who may name it.';

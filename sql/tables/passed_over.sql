@@ -1,7 +1,7 @@
 -- passed_over: what was to let a job go while another transaction held its row: a place in its
 -- group, or the end of one that it waits for.
 --
--- Whoever ends a job waits for nobody (_look_again, _let_go), and whoever held the row need not
+-- Whoever ends a job waits for nobody (_unpark_group_jobs, _unpark_dependents), and whoever held the row need not
 -- have changed its place in the line: a producer who made it a parent, or an administrator who
 -- rolled back. So claims look here once a second. Append-only, and almost always empty.
 create table passed_over (

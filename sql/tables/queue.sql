@@ -64,7 +64,7 @@ comment on column queue.keep_dead is
 comment on column queue.dead_letter_queue_id is
   'The queue in which its dead jobs become jobs. Null: they become rows of dead_job.';
 comment on column queue.policy is
-  'How many jobs of one key there may be, see _policy: standard, short, singleton, stately or '
+  'How many jobs of one key there may be, see _apply_policy: standard, short, singleton, stately or '
   'exclusive.';
 comment on column queue.max_running is
   'At most so many of its jobs are under a lease at once. Null: any number.';

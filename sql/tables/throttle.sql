@@ -18,7 +18,7 @@ create table throttle (
 );
 
 comment on table throttle is
-  'Leases of queues with limits. Append-only. Written by _claim_in_order, pruned by _throttled.';
+  'Leases of queues with limits. Append-only. Written by _claim_grouped, pruned by _lock_limit_usage.';
 comment on column throttle.queue_id is 'The queue.';
 comment on column throttle.seq is 'The highest one of a queue counts.';
 comment on column throttle.job_ids is 'Jobs that had a lease, or have just got one.';

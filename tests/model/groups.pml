@@ -82,7 +82,7 @@ inline end_transaction(commits) {
   assert((row[0].state == runs) + (row[1].state == runs) + (row[2].state == runs) <= 1)
 }
 
-/* _look_again: the first one that waits, and that nobody holds, may ask once more. */
+/* _unpark_group_jobs: the first one that waits, and that nobody holds, may ask once more. */
 inline look_again() {
   changed = 0;
   for (i : 0 .. JOBS - 1) {
@@ -114,10 +114,10 @@ inline look() {
   i = 0
 }
 
-/* _claim_in_order */
+/* _claim_grouped */
 inline claim() {
   if
-  :: d_step { passed_over -> passed_over = 0; takes = 1; look_again() }    /* _pick_up */
+  :: d_step { passed_over -> passed_over = 0; takes = 1; look_again() }    /* _retry_unparks */
   :: !passed_over
   fi;
   do
@@ -140,7 +140,7 @@ inline claim() {
     :: taken -> break
     :: else
     fi;
-    d_step { look() };                 /* _line_up */
+    d_step { look() };                 /* _park_group_backlog */
     d_step {
       if
       :: seen && holder == NONE -> look_again()
@@ -210,7 +210,7 @@ end:
       n = 0
     };
     if
-    :: d_step { looks -> look_again(); looks = 0; changed = 0 }      /* _tie_up */
+    :: d_step { looks -> look_again(); looks = 0; changed = 0 }      /* _release_keys_and_slots */
     :: !looks
     fi;
     if

@@ -59,7 +59,7 @@ inline check() {
   i = 0
 }
 
-/* Whatever gives a job its run_at: _announce, and the row, which is seen after the commit. */
+/* Whatever gives a job its run_at: _register_producer, and the row, which is seen after the commit. */
 active [JOBS] proctype producer() {
   byte clock, slot, i;
 
@@ -119,7 +119,7 @@ end:
   od
 }
 
-/* _settled: the first slot from this one on that is not over, or in which a producer is open. */
+/* _producer_horizon: the first slot from this one on that is not over, or in which a producer is open. */
 inline settle() {
   do
   :: settled < now && !held(settled) -> settled++
@@ -142,7 +142,7 @@ end:
   :: atomic { can_be_locked(0) -> job[0].locked = me }
   :: atomic { can_be_locked(1) -> job[1].locked = me }
 
-  /* _advance_marks: a snapshot that began after the slots were tested. */
+  /* _advance_watermarks: a snapshot that began after the slots were tested. */
 #ifdef OLD_SNAPSHOT
   :: look(); test_slots();
 #else

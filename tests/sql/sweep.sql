@@ -80,7 +80,7 @@ declare
   lane constant bigint := (select l.id from lane l order by l.id desc limit 1);
 begin
   perform set_config('test.ahead', (interval '1 year' + later)::text, true);
-  perform _advance_marks(lane >> 16);
+  perform _advance_watermarks(lane >> 16);
   return (select recovered from _sweep_lane(lane, 100, false));
 end
 $$;

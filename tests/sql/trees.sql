@@ -402,7 +402,7 @@ select pg_temp.put('a', 'p');
 update job set parent_id = null where id = pg_temp.id('a');
 select pg_temp.note();
 update link set child = false;
-select _bury(array[pg_temp.id('p')], 'failed');
+select _dead_letter_jobs(array[pg_temp.id('p')], 'failed');
 update link set child = true;
 select is(pg_temp.states(), 'p:dead a:ready', 'a child was left');
 select is((select count from sweep() where task = 'stranded'), 1::bigint, 'sweep ends it');

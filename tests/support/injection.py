@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from support.servers import Connection, wait_for_lock
 from support.sql import Call
 
-NO_SWEEP = ("_keep_house", "    perform _sweep_queue(queue_id, 1000);\n", "")
+NO_SWEEP = ("_maintain_queue", "    perform _sweep_queue(queue_id, 1000);\n", "")
 
 
 def patch(conn: Connection, function: str, old: str, new: str) -> None:

@@ -1,7 +1,7 @@
 -- Changes the tables of release 0002 back to those of release 0001.
 
 -- An older snapshot would miss history that was committed while this waited for its locks.
-do $$ begin perform _need_read_committed('a downgrade'); end $$;
+do $$ begin perform _require_read_committed('a downgrade'); end $$;
 
 do $$
 begin
@@ -78,7 +78,7 @@ begin
   end loop;
 end $$;
 
--- These definitions of release 0001 replace those that depend on what is dropped below.
+-- The view of release 0001 does not depend on done_job_legacy.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -107,12 +107,6 @@ from done_job d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
-create or replace function _unmarked()
-returns bigint[]
-language sql
-stable
-return string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
-
 create or replace function _link_committed()
 returns trigger
 language plpgsql
@@ -132,26 +126,6 @@ $$;
 
 drop table done_job_expiring, done_job_permanent, done_job_legacy;
 drop sequence epoch;
-drop function _capability_privileges;
-drop function _check_caller;
-drop function _delete_history;
-drop function _drop_legacy_tables;
-drop function _empty_legacy_tables;
-drop function _epoch_lock_key;
-drop function _expiry_days;
-drop function _granted_privileges;
-drop function _installation_findings;
-drop function _is_subscriber;
-drop function _repair;
-drop function _required_privileges;
-drop function _revoke_reads;
-drop function _role_capabilities;
-drop function _setting_name;
-drop function _start_epoch;
-drop function _sweep_lanes;
-drop function _sync_access_grants;
-drop function min_client_version;
-drop function raise_epoch;
 
 comment on sequence timeline is
   'The timeline of the server on which the queues were last in use. Written by whoever is first.';

@@ -35,10 +35,10 @@ set search_path from current
 as $$
 declare
   ids constant bigint[] := array[case when new.child then new.job_id else new.on_id end]
-    || _unmarked();
+    || _pending_link_flags();
 begin
   perform set_config(_setting_name('links'), '', true);
-  perform _mark_linked(ids);
+  perform _flag_linked(ids);
   return null;
 end
 $$;
@@ -140,3 +140,11 @@ comment on table done_job is
   'expired rows are removed by sweep.';
 comment on column done_job.keep_until is 'Views show the job until then.';
 comment on column access_grant.role is 'Name of the role, quoted as an identifier where necessary.';
+
+-- Calls that began under release 0001 continue in its private functions, which stay until the next
+-- release. These ones must follow the changes above.
+create or replace function _has_done_day(instant timestamptz) returns boolean
+language sql stable return true;
+
+create or replace function _enter_timeline() returns void
+language plpgsql set search_path from current as $$ begin perform _handle_failover(); end $$;

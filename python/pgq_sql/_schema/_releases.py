@@ -50,11 +50,21 @@ def steps(start: str, end: str) -> Iterator[Step]:
 
 
 def upgrade(release: str) -> list[str]:
-    """Return the statements that lead to a release from the one before it."""
+    """Return the statements that lead to a release from the one before it.
+
+    Functions that the release no longer has stay until the next upgrade, because running calls may
+    still need them. A new installation has no running calls, so it drops them at once.
+    """
     tables = read(f"{release}/up.sql")
+    *routines, finish = _routines(release)
     if release == FIRST:
-        return [*tables, *_routines(release)]
-    return [_online(tables, _routines(release))]
+        return [*tables, *routines, finish]
+    previous = _before(release)
+    kept = _functions(release)
+    older = _drop(_functions(_before(previous)) - _functions(previous) - kept)
+    retired = _drop(_functions(previous) - kept)
+    if_new = f"if current_setting('pgq_install.release') = '{BASE}' then {retired} end if;"
+    return [_online(tables, (*routines, older, if_new, finish))]
 
 
 def downgrade(release: str) -> list[str]:
@@ -62,12 +72,28 @@ def downgrade(release: str) -> list[str]:
     tables = read(f"{release}/down.sql")
     if release == FIRST:
         return [*tables]
-    return [_online(tables, _routines(path()[path().index(release) - 1]))]
+    *routines, finish = _routines(_before(release))
+    added = _drop(_functions(release) - _functions(_before(release)))
+    return [_online(tables, (*routines, added, finish))]
+
+
+def _before(release: str) -> str:
+    return path()[path().index(release) - 1]
 
 
 def _routines(release: str) -> tuple[str, ...]:
     statements = read(f"{release}/routines.sql")
     return (*statements[:-1], *read("finish_0001.sql")) if release == FIRST else statements
+
+
+def _functions(release: str) -> set[str]:
+    text = "" if release == BASE else "\n".join(_routines(release))
+    return set(re.findall(r"^create or replace function (\w+)", text, re.MULTILINE))
+
+
+def _drop(functions: set[str]) -> str:
+    names = ",\n  ".join(sorted(functions))
+    return f"drop function if exists\n  {names};" if functions else "null;"
 
 
 def _online(tables: tuple[str, ...], routines: tuple[str, ...]) -> str:

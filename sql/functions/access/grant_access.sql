@@ -15,7 +15,7 @@ set jit = off
 as $$
 begin
   perform _check_caller('grant_access');
-  perform _need_read_committed('grant_access');
+  perform _require_read_committed('grant_access');
   perform _check_access(role, capability);
   perform _sync_access_grants();
   insert into access_grant (role, capability, role_oid, table_oid, prior_grants)

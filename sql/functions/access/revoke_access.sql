@@ -16,7 +16,7 @@ declare
   revoked access_grant;
 begin
   perform _check_caller('revoke_access');
-  perform _need_read_committed('revoke_access');
+  perform _require_read_committed('revoke_access');
   perform _check_access(role, capability);
   perform _sync_access_grants();
   delete from access_grant a

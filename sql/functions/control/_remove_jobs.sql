@@ -1,7 +1,7 @@
 -- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
 -- wanted.
 --
--- Locks:  the rows, in the order of _descend; as _tie_up, _forget and _report.
+-- Locks:  the rows, in the order of _subtree_ids; as _release_keys_and_slots, _delete_links and _record_link_outcome.
 -- Raises: nothing.
 -- Notes:  Their children elsewhere go on, as jobs without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
@@ -32,15 +32,15 @@ begin
       for update
     ))
     returning j.id, j.linked,
-      _loose_end(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
   )
   select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
     array_agg(r.loose) filter (where (r.loose).job_id > 0)
   into gone, linked, ends
   from removed r;
-  perform _tie_up(ends, undone => true);
-  perform _forget(linked);
-  perform _report(gone, 'cancelled');
+  perform _release_keys_and_slots(ends, undone => true);
+  perform _delete_links(linked);
+  perform _record_link_outcome(gone, 'cancelled');
   return coalesce(cardinality(gone), 0)::bigint;
 end
 $$;

@@ -1,6 +1,6 @@
 -- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
 --
--- Locks:  as _change_queues.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
 --         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
 --         the transaction is not READ COMMITTED.
@@ -43,10 +43,10 @@ declare
   made queue;
 begin
   perform _check_caller('alter_queue');
-  perform _change_queues(linking => dead_letter_queue is not null);
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_options(options);
-  made := _settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  made := _merge_queue_settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, reset);
@@ -65,8 +65,8 @@ begin
   end if;
   if made.group_limit > before.group_limit then
     -- What is left over is for the housekeeping of claims.
-    perform _seek_places(made);
-    perform _pick_up(made.id, 1000);
+    perform _defer_group_unparks(made);
+    perform _retry_unparks(made.id, 1000);
   end if;
   return true;
 end

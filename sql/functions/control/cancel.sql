@@ -1,6 +1,6 @@
 -- cancel: ends a job that nobody wants any more, also while it runs.
 --
--- Locks:  as _cancel_family.
+-- Locks:  as _cancel_subtree.
 -- Raises: 22023 for nulls.
 -- Notes:  A running handler learns it from its next heartbeat or ack: 'gone'. The job becomes
 --         history if its queue keeps any. Looks again if a producer has just replaced it.
@@ -19,13 +19,13 @@ begin
     raise exception 'cascade must not be null' using errcode = '22023';
   end if;
   loop
-    cancelled := _cancel_family(job_id, cascade);
+    cancelled := _cancel_subtree(job_id, cascade);
     if cancelled is null then
       return 'has children';
     elsif cancelled > 0 then
       return 'cancelled';
     end if;
-    exit when _state(job_id) = 'gone';
+    exit when _job_state(job_id) = 'gone';
   end loop;
   return 'gone';
 end

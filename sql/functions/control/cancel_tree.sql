@@ -1,6 +1,6 @@
 -- cancel_tree: ends a whole tree of jobs, whichever member of it is named.
 --
--- Locks:  as _cancel_family.
+-- Locks:  as _cancel_subtree.
 -- Raises: 22023 for null.
 -- Notes:  If the root is gone, what is left below the job itself ends.
 create or replace function cancel_tree(job_id bigint)
@@ -24,7 +24,7 @@ begin
   select (select r.id from job r where r.id = j.tree_id) into root
   from job j
   where j.id = cancel_tree.job_id;
-  return _cancel_family(coalesce(root, job_id), cascade => true);
+  return _cancel_subtree(coalesce(root, job_id), cascade => true);
 end
 $$;
 

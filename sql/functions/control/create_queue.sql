@@ -1,6 +1,6 @@
 -- create_queue: makes a queue, unless one of that name is there already.
 --
--- Locks:  as _change_queues, if there is none.
+-- Locks:  as _lock_queue_table, if there is none.
 -- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
 --         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
 -- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
@@ -41,16 +41,16 @@ begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_options(options);
-  made := _settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, '{}');
   if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
     return false;
   end if;
-  perform _change_queues(linking => dead_letter_queue is not null);
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
   -- Again, now that a dead letter queue cannot go.
-  made := _settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, '{}');

@@ -1,6 +1,6 @@
 -- drop_queue: removes a queue, with force also its live jobs, running ones included.
 --
--- Locks:  as _change_queues; its subscriptions; its rows of dedup, by key; with force as
+-- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
 --         _remove_jobs; then its rows of lane, mark, throttle and passed_over.
 -- Raises: JQ001 no such queue; JQ004 it has jobs, or is the dead letter queue of another; 22023 for
 --         nulls; 25001 if the transaction is not READ COMMITTED.
@@ -27,7 +27,7 @@ begin
   if force is null then
     raise exception 'force must not be null' using errcode = '22023';
   end if;
-  perform _change_queues(linking => true);
+  perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
   select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
   if found then

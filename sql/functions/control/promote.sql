@@ -1,6 +1,6 @@
 -- promote: lets a scheduled or retrying job run now.
 --
--- Locks:  the job's row; a producer's locks in its lane (_announce).
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
 -- Notes:  Looks again if somebody has given the job another priority meanwhile, or replaced it: its
 --         new run_at must be announced in the lane that it is in.
@@ -18,12 +18,12 @@ as $$
 declare
   lane bigint;
   stamp timestamptz;
-  state text := _state(job_id);
+  state text := _job_state(job_id);
 begin
   perform _check_caller('promote');
   while state = 'scheduled' loop
     lane := (select j.lane_id from job j where j.id = promote.job_id);
-    stamp := _announce(lane);
+    stamp := _register_producer(lane);
     update job j
     set run_at = stamp,
       resume_at = case when j.resume_at <= stamp then j.resume_at end
@@ -33,10 +33,10 @@ begin
       and j.run_at < 'infinity'
       and j.run_at > stamp;
     if found then
-      perform _wake(lane >> 16);
+      perform _notify_if_idle(lane >> 16);
       return 'promoted';
     end if;
-    state := _state(job_id);
+    state := _job_state(job_id);
   end loop;
   return state;
 end

@@ -1,6 +1,6 @@
 -- reprioritize: moves a job that does not run to another priority.
 --
--- Locks:  the job's row; a producer's locks in the new lane (_announce).
+-- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
 -- Raises: 22023 for nulls and a priority out of range.
 -- Notes:  A ready job joins the end of its new lane, with a fresh run_at: claims do not look behind
 --         the mark. A running one stays: its retry would come back into a lane in which nobody has
@@ -36,7 +36,7 @@ begin
     into lane, before, ordered, linked
     from job j where j.id = reprioritize.job_id and j.lease_until is null;
     exit when lane is null or lane = before;
-    stamp := _announce(lane);
+    stamp := _register_producer(lane);
     perform _add_lane(lane, ordered, linked);
     update job j
     set lane_id = lane,
@@ -46,11 +46,11 @@ begin
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
-      perform _wake(lane >> 16);
+      perform _notify_if_idle(lane >> 16);
       return 'reprioritized';
     end if;
   end loop;
-  return _state(job_id);
+  return _job_state(job_id);
 end
 $$;
 

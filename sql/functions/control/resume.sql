@@ -1,6 +1,6 @@
 -- resume: lets a suspended job run again, at its old run time or now.
 --
--- Locks:  the job's row; a producer's locks in its lane (_announce).
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
 -- Notes:  Looks again, as promote does. In its group it has its old place in the line. One that was
 --         held because it had lost another job (on_dead) runs all the same.
@@ -18,12 +18,12 @@ as $$
 declare
   lane bigint;
   stamp timestamptz;
-  state text := _state(job_id);
+  state text := _job_state(job_id);
 begin
   perform _check_caller('resume');
   while state = 'suspended' loop
     lane := (select j.lane_id from job j where j.id = resume.job_id);
-    stamp := _announce(lane);
+    stamp := _register_producer(lane);
     update job j
     set run_at = greatest(j.resume_at, stamp),
       resume_at = case when j.turn is not null then j.resume_at end,
@@ -36,10 +36,10 @@ begin
       and j.run_at = 'infinity'
       and coalesce(j.turn, 0) < 3;
     if found then
-      perform _wake(lane >> 16);
+      perform _notify_if_idle(lane >> 16);
       return 'resumed';
     end if;
-    state := _state(job_id);
+    state := _job_state(job_id);
   end loop;
   return state;
 end

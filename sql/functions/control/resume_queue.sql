@@ -1,6 +1,6 @@
 -- resume_queue: lets a paused queue be claimed from again, and wakes its idle consumers.
 --
--- Locks:  as _change_queues.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function resume_queue(queue text)
 returns boolean
@@ -13,13 +13,13 @@ declare
   target queue;
 begin
   perform _check_caller('resume_queue');
-  perform _change_queues();
+  perform _lock_queue_table();
   target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
   if not found then
     return false;
   end if;
-  perform _wake(target.id);
+  perform _notify_if_idle(target.id);
   return true;
 end
 $$;

@@ -1,6 +1,6 @@
 -- suspend: holds a job back until resume.
 --
--- Locks:  the job's row; as _look_again.
+-- Locks:  the job's row; as _unpark_group_jobs.
 -- Raises: 22023 for null.
 -- Notes:  Its run_at becomes infinity, outside every scan: any number of suspended jobs costs
 --         claims nothing. In a group it is out of the line, and the next one may run. Looks again
@@ -31,12 +31,12 @@ begin
     where j.id = suspend.job_id
       and j.lease_until is null
       and (j.run_at < 'infinity' or j.turn > 2)
-    returning array[_loose_end(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
+    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
     if found then
-      perform _look_again(ends);
+      perform _unpark_group_jobs(ends);
       return 'suspended';
     end if;
-    state := _state(job_id);
+    state := _job_state(job_id);
     exit when state in ('suspended', 'running', 'gone');
   end loop;
   return state;

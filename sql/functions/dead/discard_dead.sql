@@ -1,7 +1,7 @@
 -- discard_dead: removes dead jobs for good.
 --
 -- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. As
---         _look_again.
+--         _unpark_group_jobs.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0
 --         and n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
 -- Notes:  All or none. A group that one of them blocked goes on.
@@ -21,7 +21,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  ids constant bigint[] := _dead_ids(dead_ids, queue, n);
+  ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
   ends loose_end[];
 begin
   perform _check_caller('discard_dead');
@@ -32,8 +32,8 @@ begin
   into ends
   from removed r
   where r.blocks;
-  perform _look_again(ends);
-  perform _forget(ids);
+  perform _unpark_group_jobs(ends);
+  perform _delete_links(ids);
   return cardinality(ids)::bigint;
 end
 $$;

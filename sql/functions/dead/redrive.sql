@@ -1,7 +1,7 @@
 -- redrive: brings dead jobs back to life, under their old ids, with all their attempts before them.
 --
 -- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. A
---         producer's locks in their lanes (_announce). As _revive.
+--         producer's locks in their lanes (_register_producer). As _restore_links.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0, n
 --         without a queue and dry_run null; JQ001 no such queue, or the queue of a job is gone;
 --         JQ003 if one of dead_ids is not dead, or its parent has ended.
@@ -28,7 +28,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  wanted constant bigint[] := _dead_family(dead_ids, orphans => true);
+  wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
   ids bigint[];
   id_in_question bigint;
   lane bigint;
@@ -40,9 +40,9 @@ begin
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
-  ids := _dead_ids(wanted, queue, n);
+  ids := _lock_dead_jobs(wanted, queue, n);
   if queue is not null then
-    ids := _whole_trees(ids);
+    ids := _lock_dead_trees(ids);
   end if;
   select x.id into id_in_question
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
@@ -62,7 +62,7 @@ begin
         coalesce(bool_or(d.linked), false)
       from dead_job d where d.id = any (ids) group by 1 order by 1
     loop
-      stamp := _announce(lane);
+      stamp := _register_producer(lane);
       perform _add_lane(lane, ordered, linked);
     end loop;
     with removed as (
@@ -91,9 +91,9 @@ begin
     ) q;
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
-      perform _revive(ids);
+      perform _restore_links(ids);
     end if;
-    perform _wake_queues(ids);
+    perform _notify_job_queues(ids);
   end if;
   return query
   select u.ordinal, u.id, 'redriven'

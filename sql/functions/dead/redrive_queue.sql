@@ -2,8 +2,8 @@
 -- in the queue in which it died.
 --
 -- Locks:  the letters, skipping those that others hold; as enqueue in the queues of origin, and as
---         _report for letters that others wait for.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_letter, also in a dry run.
+--         _record_link_outcome for letters that others wait for.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
 -- Notes:  All or none. Takes letters that are ready, in run order. Jobs that are no letters are
 --         left alone. Payload and headers come back, with the queue's settings of today; the old
 --         job's own settings, priority and dedup key are not in the letter. The letter is removed,
@@ -70,14 +70,14 @@ begin
     job_id := null;
     payload := letter.payload -> 'payload';
     headers := nullif(letter.payload -> 'headers', 'null');
-    perform _check_letter(letter.id, queue, payload, headers);
+    perform _check_dead_letter(letter.id, queue, payload, headers);
     if not dry_run then
       delete from job j where j.id = letter.id returning j.linked into linked;
-      if linked or _unmarked() is not null then
-        perform _forget(array[letter.id]);
-        perform _report(array[letter.id], 'acked');
+      if linked or _pending_link_flags() is not null then
+        perform _delete_links(array[letter.id]);
+        perform _record_link_outcome(array[letter.id], 'acked');
       end if;
-      job_id := _readmit(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
+      job_id := _enqueue_dead_letter(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
     end if;
     return next;
   end loop;

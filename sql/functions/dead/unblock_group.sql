@@ -1,6 +1,6 @@
 -- unblock_group: lets a group go on whose dead job blocks it.
 --
--- Locks:  the dead rows; as _look_again.
+-- Locks:  the dead rows; as _unpark_group_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls.
 -- Notes:  The dead jobs stay among the dead. To run one of them again instead, redrive it: it comes
 --         before those that wait. discard_dead lets the group go on, too.
@@ -28,7 +28,7 @@ begin
   where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
   get diagnostics unblocked = row_count;
   if unblocked > 0 then
-    perform _look_again(array(
+    perform _unpark_group_jobs(array(
       select row(0, target.id, null, unblock_group.group_key, true)::loose_end
       from generate_series(1, target.group_limit)));
   end if;

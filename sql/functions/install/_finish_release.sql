@@ -11,14 +11,14 @@ volatile
 set search_path from current
 as $$
 begin
-  if exists (select from _routines() r group by r.signature having count(*) > 1) then
-    perform _need_read_committed('a migration that overlaps a change of privileges');
+  if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
+    perform _require_read_committed('a migration that overlaps a change of privileges');
   end if;
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then
     delete from routine r;
-    insert into routine (signature, hash) select r.signature, r.hash from _routines() r;
+    insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
   end if;
 end
 $$;

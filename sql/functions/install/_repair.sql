@@ -15,7 +15,7 @@ begin
     perform _sync_access_grants();
     perform _apply_grants();
     insert into routine (signature, hash)
-    select r.signature, r.hash from _routines() r
+    select r.signature, r.hash from _function_hashes() r
     where not exists (select from routine) and not _is_subscriber();
   end if;
   perform _drop_legacy_tables();

@@ -64,8 +64,8 @@ begin
     where k.locktype = 'advisory'
       and k.objsubid = 1
       and k.mode = 'ShareLock'
-      and k.classid::bigint = (_lane_key(l.id) >> 32) & 4294967295
-      and k.objid::bigint = _lane_key(l.id) & 4294967295
+      and k.classid::bigint = (_lane_lock_key(l.id) >> 32) & 4294967295
+      and k.objid::bigint = _lane_lock_key(l.id) & 4294967295
       and k.database = (select d.oid from pg_database d where d.datname = current_database())
   ) p
   where m.tail < least(m.head, clock - interval '1 minute')
@@ -111,7 +111,7 @@ begin
   cross join lateral queue_stats(q.name, 1000) s
   where q.current and s.oldest_ready > interval '5 minutes';
 
-  return query select * from _ailing_schedules();
+  return query select * from _schedule_findings();
 
   return query
   select 'warning', 'dead rows pile up', t.relname::text,
@@ -128,7 +128,7 @@ begin
     case when r.signature is null then 'new since the release was installed'
       when i.signature is null then 'missing' else 'not as the release installed it' end,
     'Find out who changed it and why; then downgrade one release and upgrade again, or restore it.'
-  from _routines() i
+  from _function_hashes() i
   full join routine r on r.signature = i.signature
   where i.hash is distinct from r.hash and exists (select from routine);
 

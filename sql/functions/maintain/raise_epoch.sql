@@ -21,7 +21,7 @@ begin
     raise exception 'at_least is % but must be between 0 and 2000000', at_least
       using errcode = '22023';
   end if;
-  perform _enter_timeline();
+  perform _handle_failover();
   perform pg_advisory_xact_lock(_epoch_lock_key());
   return _start_epoch(step => 1, at_least => greatest(at_least, hours));
 end

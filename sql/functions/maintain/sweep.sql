@@ -34,7 +34,7 @@ begin
   if n is null or n < 0 then
     raise exception 'n must not be null or negative' using errcode = '22023';
   end if;
-  perform _need_read_committed('sweep');
+  perform _require_read_committed('sweep');
   for target_id, known in
     select q.id, bool_or(q.current) from queue q group by q.id order by q.id
   loop
@@ -45,7 +45,7 @@ begin
           and j.lane_id > 0)
       and not exists (select from dead_job d where d.queue_id = target_id)
       and not exists (select from dedup d where d.queue_id = target_id);
-    perform _advance_marks(target_id);
+    perform _advance_watermarks(target_id);
     swept := _sweep_queue(target_id, n, whole => true);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
@@ -54,10 +54,10 @@ begin
     purged := purged + swept.purged;
     stranded := stranded + swept.stranded;
     if not known then
-      dropped := dropped + _bury_orphans(target_id, n);
+      dropped := dropped + _sweep_dropped_queue(target_id, n);
     end if;
   end loop;
-  stranded := stranded + _mend_links(n);
+  stranded := stranded + _repair_links(n);
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
     ('purged', purged), ('stranded', stranded), ('dropped', dropped),

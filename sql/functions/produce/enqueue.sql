@@ -1,21 +1,21 @@
 -- enqueue: puts one job into a queue, in the caller's transaction: if that rolls back, there is no
 -- job.
 --
--- Locks:  as _announce; no row, and nothing another producer waits for, except with a dedup_key:
---         that key (_take_key), and with `replace` the row of the job that holds it.
--- Raises: JQ001 no such queue; JQ003, JQ004 as _link; JQ005 unknown option; JQ007 payload or
+-- Locks:  as _register_producer; no row, and nothing another producer waits for, except with a dedup_key:
+--         that key (_reserve_key), and with `replace` the row of the job that holds it.
+-- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload or
 --         headers too large; 22023 null, negative or out-of-range arguments.
 -- Notes:  delay wins over run_at; a run_at in the past becomes now. expires_in counts from the run
 --         time, or from now if a replaced job's is past. With `replace`, a job that does not run
 --         keeps its id, its suspension, and its place, unless it has expired or a run time or
 --         another priority is given; all else is new. One that runs is left alone, and the new job
---         has the key then. `debounce` is a `replace` that sets the run time (_debounced); other
+--         has the key then. `debounce` is a `replace` that sets the run time (_debounce_run_at); other
 --         modes with dedup_for open a window, see table dedup. Null for an option means the queue's
 --         default. The size is that of the JSON text: a few stored bytes such as 1e131071 print as
 --         131,072. PL/pgSQL prepares each expression anew in each transaction, 1.5 us apiece, and
 --         each statement costs several. So the usual call, a payload and no options in a
 --         transaction that is still in its first 100 ms slot, is one statement: it finds the queue,
---         locks the slot as _announce does, reads the clock under the locks, checks that the slot
+--         locks the slot as _register_producer does, reads the clock under the locks, checks that the slot
 --         has not ended, inserts, and tests for idle consumers. Whatever it cannot do is left to
 --         the second part, which does all other calls, and the first one of a session. One
 --         statement took 40 us of processor time where separate ones took 53; a bare INSERT of the
@@ -74,19 +74,19 @@ begin
         and q.policy = 'standard'
         and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
-        and pg_try_advisory_xact_lock_shared(_lane_key((q.id << 16) + 32768))
+        and pg_try_advisory_xact_lock_shared(_lane_lock_key((q.id << 16) + 32768))
         and pg_try_advisory_xact_lock_shared(
-          _slot_key((q.id << 16) + 32768, current_timestamp))
+          _bucket_lock_key((q.id << 16) + 32768, current_timestamp))
       offset 0
     ) s
-    where _slot(s.clock) = _slot(current_timestamp)
-    returning id, 'inserted', lane_id, _nobody_waits(lane_id >> 16)
+    where _time_bucket(s.clock) = _time_bucket(current_timestamp)
+    returning id, 'inserted', lane_id, _no_idle_consumer(lane_id >> 16)
     into job_id, outcome, lane, nobody_waits;
     if nobody_waits then
       return;
     end if;
     if lane is not null then
-      perform _wake(lane >> 16);
+      perform _notify_if_idle(lane >> 16);
       return;
     end if;
   end if;
@@ -104,18 +104,18 @@ begin
     perform _check_job(target, payload, headers, priority, delay, run_at);
     perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
       retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    perform _check_key(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
       timed => num_nonnulls(delay, run_at) > 0);
     perform _check_group(group_key);
     perform _check_links(depends_on, on_dead);
     perform _check_options(options);
     if target.policy <> 'standard' then
       select * into dedup_key, group_key
-      from _policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+      from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
     end if;
     outcome := 'inserted';
     if dedup_key is not null then
-      replaced := _let_in(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
+      replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
         windowed => window_for is not null);
       if replaced.id is not null and replaced.lane_id is null then
         job_id := replaced.id;
@@ -127,7 +127,7 @@ begin
     end if;
 
     lane := (target.id << 16) + priority + 32768;
-    clock := _announce(lane);
+    clock := _register_producer(lane);
     if priority <> 0 or group_key is not null then
       perform _add_lane(lane, ordered => group_key is not null);
     end if;
@@ -138,9 +138,9 @@ begin
       when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
     end;
     run_at := case
-      when delay is not null then clock + _exact(delay)
-      when dedup_mode = 'debounce' then _debounced(
-        clock, _exact(dedup_for), since + _exact(dedup_max_wait),
+      when delay is not null then clock + _fixed_interval(delay)
+      when dedup_mode = 'debounce' then _debounce_run_at(
+        clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
         case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
       when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
         then coalesce(replaced.resume_at, replaced.run_at)
@@ -159,24 +159,24 @@ begin
       since, target.version,
       case when group_key is not null then case when waited then 2 else 0 end end,
       coalesce(replaced.token, 0),
-      greatest(run_at, clock) + coalesce(_exact(expires_in), target.expires_in), _exact(expires_in),
-      target.keep_done, dedup_key, group_key, max_attempts, _exact(visibility_timeout),
-      retry_backoff, retry_factor, _exact(retry_delay), _exact(retry_max_delay), retry_jitter,
+      greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in), _fixed_interval(expires_in),
+      target.keep_done, dedup_key, group_key, max_attempts, _fixed_interval(visibility_timeout),
+      retry_backoff, retry_factor, _fixed_interval(retry_delay), _fixed_interval(retry_max_delay), retry_jitter,
       headers, payload
     )
     returning id into job_id;
     if dedup_key is not null then
-      perform _give_key(target.id, dedup_key, job_id, since, window_for);
+      perform _assign_key(target.id, dedup_key, job_id, since, window_for);
     end if;
     if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
-      perform _link(array[job_id], parent_id, depends_on, on_dead, replaced);
+      perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
     end if;
     if replaced.awaited then
-      perform _look_again(array[
-        _loose_end(replaced.id, lane, null, replaced.group_key, true)]);
+      perform _unpark_group_jobs(array[
+        _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
     end if;
     if run_at < clock + interval '1 minute' then
-      perform _wake(target.id);
+      perform _notify_if_idle(target.id);
     end if;
   end;
 end

@@ -1,6 +1,6 @@
 -- enqueue_many: puts many jobs into a queue at once, in the caller's transaction: all or none.
 --
--- Locks:  as _announce, for each priority used; as enqueue for dedup keys: all keys in their order,
+-- Locks:  as _register_producer, for each priority used; as enqueue for dedup keys: all keys in their order,
 --         then the rows of jobs to be replaced in id order, as whoever locks many jobs does.
 -- Raises: as enqueue; DETAIL names the item. 22023 also for arrays of unequal length or not counted
 --         from 1.
@@ -70,13 +70,13 @@ begin
     false)
   then
     target := _find_queue(queue);
-    perform _check_batch(payloads,
-      array[_dims(headers), _dims(priorities), _dims(delays), _dims(run_ats),
-        _dims(group_keys), _dims(dedup_keys)]);
+    perform _check_enqueue_arrays(payloads,
+      array[_array_bounds(headers), _array_bounds(priorities), _array_bounds(delays), _array_bounds(run_ats),
+        _array_bounds(group_keys), _array_bounds(dedup_keys)]);
     perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
       retry_factor, retry_delay, retry_max_delay, retry_jitter);
     perform _check_options(options);
-    perform _check_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+    perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
       group_keys);
     perform _check_links(depends_on, on_dead);
     if cardinality(payloads) = 0 then
@@ -87,7 +87,7 @@ begin
       select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
       into own, groups
       from generate_series(1, cardinality(payloads)) u (ordinal)
-      cross join lateral _policy(
+      cross join lateral _apply_policy(
         target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
     end if;
     own := case when num_nonnulls(variadic own) > 0 then own end;
@@ -97,7 +97,7 @@ begin
     where own is not null;
     if own is not null and not (keeps and target.policy = 'standard' and dedup_for is null) then
       for k in
-        select * from _take_keys(target.id, own, not keeps,
+        select * from _reserve_keys(target.id, own, not keeps,
           windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
       loop
         ids[k.place] := k.holder;
@@ -125,17 +125,17 @@ begin
         select array_agg(k.holder order by k.place),
           coalesce(array_agg(k.place order by k.place) filter (where k.is_new), '{}')
         into holders, places
-        from _take_keys(target.id, own, replacing => false, windowed => false) k;
+        from _reserve_keys(target.id, own, replacing => false, windowed => false) k;
       end if;
       ids := array(
         select e.job_id from enqueue_many(
-          queue, _pick(payloads, places), _pick(priorities, places), _pick(delays, places),
-          _pick(run_ats, places), _pick(headers, places), max_attempts, visibility_timeout,
+          queue, _array_select(payloads, places), _array_select(priorities, places), _array_select(delays, places),
+          _array_select(run_ats, places), _array_select(headers, places), max_attempts, visibility_timeout,
           expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
-          _pick(group_keys, places)) e
+          _array_select(group_keys, places)) e
         order by e.ordinal);
-      perform _link(ids, parent_id, depends_on, on_dead) where cardinality(ids) > 0;
-      return query select * from _give_keys(target.id, ids, own, holders, places);
+      perform _link_new_jobs(ids, parent_id, depends_on, on_dead) where cardinality(ids) > 0;
+      return query select * from _assign_keys(target.id, ids, own, holders, places);
       return;
     end if;
     group_keys := coalesce(groups, group_keys);
@@ -147,7 +147,7 @@ begin
     from unnest(coalesce(priorities, '{0}')) p
     order by 1
   loop
-    clock := _announce(lane);
+    clock := _register_producer(lane);
     if lane <> base or group_keys is not null then
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
@@ -162,18 +162,18 @@ begin
     )
     select base + coalesce(x.priority, 0), x.due, clock, target.version,
       case when x.group_key is not null then 0 end,
-      x.due + coalesce(_exact(enqueue_many.expires_in), target.expires_in),
-      _exact(enqueue_many.expires_in), target.keep_done, x.group_key, enqueue_many.max_attempts,
-      _exact(enqueue_many.visibility_timeout), enqueue_many.retry_backoff,
-      enqueue_many.retry_factor, _exact(enqueue_many.retry_delay),
-      _exact(enqueue_many.retry_max_delay), enqueue_many.retry_jitter, x.headers, x.payload
+      x.due + coalesce(_fixed_interval(enqueue_many.expires_in), target.expires_in),
+      _fixed_interval(enqueue_many.expires_in), target.keep_done, x.group_key, enqueue_many.max_attempts,
+      _fixed_interval(enqueue_many.visibility_timeout), enqueue_many.retry_backoff,
+      enqueue_many.retry_factor, _fixed_interval(enqueue_many.retry_delay),
+      _fixed_interval(enqueue_many.retry_max_delay), enqueue_many.retry_jitter, x.headers, x.payload
     from (
       select u.payload, u.headers, u.priority, u.group_key,
         case when u.delay is null then greatest(clock, u.run_at)
-          else clock + _exact(u.delay) end as due
+          else clock + _fixed_interval(u.delay) end as due
       from unnest(payloads, enqueue_many.headers, priorities, group_keys, delays, run_ats)
         with ordinality u (payload, headers, priority, group_key, delay, run_at, ordinal)
-      where _can_be_job(
+      where _is_valid_job(
         u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
       order by u.ordinal
     ) x
@@ -185,7 +185,7 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
 
-  perform _wake(target.id)
+  perform _notify_if_idle(target.id)
   where num_nonnulls(delays, run_ats) = 0 or exists (
     select
     from unnest(payloads, delays, run_ats) u (payload, delay, run_at)

@@ -63,7 +63,7 @@ begin
     return next;
   end loop;
   -- At once, and not only by the commit: they are new, so it holds up nobody.
-  perform _mark_linked(array(select distinct p from unnest(parents) p order by p));
+  perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 exception when data_exception then
   get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
   raise exception '%', sqlerrm

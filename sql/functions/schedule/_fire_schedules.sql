@@ -4,7 +4,7 @@
 -- Raises: nothing: what goes wrong with a schedule is written into its row, and it is tried again a
 --         minute later. Claims call this.
 -- Notes:  Ticks of the next 50 ms count as well: for so long a claim may not look again
---         (_keep_house). Only under READ COMMITTED, where a row that another has moved on meanwhile
+--         (_maintain_queue). Only under READ COMMITTED, where a row that another has moved on meanwhile
 --         is seen as it is now.
 --         In a queue with a policy a job may have to wait for a producer that is open. Claims wait
 --         for nobody: then the tick is left to the next look.
@@ -39,7 +39,7 @@ begin
   loop
     exit when made >= n;
     begin
-      made := made + _fire(due, until, n - made::integer);
+      made := made + _fire_schedule(due, until, n - made::integer);
     exception
     when lock_not_available then
       null;

@@ -14,7 +14,7 @@ returns timestamptz
 language sql
 stable
 return coalesce(
-  case when every is null then _next_run(times, timezone, after)
+  case when every is null then _cron_next_in_zone(times, timezone, after)
     else date_bin(every, after, 'epoch') + every end,
   'infinity');
 

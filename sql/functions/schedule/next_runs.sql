@@ -32,7 +32,7 @@ begin
   end if;
   times := _parse_cron(cron);
   for i in 1..n loop
-    after := _next_tick(times, _exact(every), coalesce(timezone, 'UTC'), after);
+    after := _next_tick(times, _fixed_interval(every), coalesce(timezone, 'UTC'), after);
     exit when after = 'infinity';
     run_at := after;
     return next;

@@ -52,9 +52,9 @@ begin
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
-  perform _check_key(dedup_key, null, null, null, timed => false);
+  perform _check_dedup(dedup_key, null, null, null, timed => false);
   if target.policy <> 'standard' then
-    perform _policy(target, null, null, dedup_key, group_key);
+    perform _apply_policy(target, null, null, dedup_key, group_key);
   end if;
   perform _check_options(options);
 
@@ -64,20 +64,20 @@ begin
   made.queue := queue;
   made.cron := cron;
   made.times := _parse_cron(cron);
-  made.every := _exact(every);
+  made.every := _fixed_interval(every);
   made.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
   made.misfire := coalesce(misfire, 'one');
   made.misfire_window := coalesce(
-    _exact(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
+    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
   made.overlap := coalesce(overlap, 'allow');
   made.priority := coalesce(priority, 0);
   made.max_attempts := max_attempts;
-  made.visibility_timeout := _exact(visibility_timeout);
-  made.expires_in := _exact(expires_in);
+  made.visibility_timeout := _fixed_interval(visibility_timeout);
+  made.expires_in := _fixed_interval(expires_in);
   made.retry_backoff := retry_backoff;
   made.retry_factor := retry_factor;
-  made.retry_delay := _exact(retry_delay);
-  made.retry_max_delay := _exact(retry_max_delay);
+  made.retry_delay := _fixed_interval(retry_delay);
+  made.retry_max_delay := _fixed_interval(retry_max_delay);
   made.retry_jitter := retry_jitter;
   made.group_key := group_key;
   made.dedup_key := dedup_key;
@@ -115,7 +115,7 @@ begin
     exit when found;
   end loop;
   if made.tick_at < clock + interval '1 minute' then
-    perform _wake(target.id);
+    perform _notify_if_idle(target.id);
   end if;
   return true;
 end

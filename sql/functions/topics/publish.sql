@@ -40,7 +40,7 @@ declare
 begin
   perform _check_topic(topic);
   perform _check_options(options);
-  perform _check_key(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
     timed => num_nonnulls(delay, run_at) > 0);
   perform _check_group(group_key);
   perform _check_duration('expires_in', expires_in);
@@ -83,23 +83,23 @@ begin
 
   foreach target in array targets loop
     lane := (target.id << 16) + priority + 32768;
-    clock := _announce(lane);
+    clock := _register_producer(lane);
     if priority <> 0 or group_key is not null then
       perform _add_lane(lane, ordered => group_key is not null);
     end if;
   end loop;
-  run_at := case when delay is null then greatest(clock, run_at) else clock + _exact(delay) end;
+  run_at := case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
   insert into job (
     lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
     headers, payload
   )
   select (t.id << 16) + priority + 32768, run_at, clock, t.version,
     case when group_key is not null then 0 end,
-    run_at + coalesce(_exact(expires_in), t.expires_in), _exact(expires_in), t.keep_done, group_key,
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
     headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _wake(t.id) from unnest(targets) t;
+    perform _notify_if_idle(t.id) from unnest(targets) t;
   end if;
   return cardinality(targets)::bigint;
 end

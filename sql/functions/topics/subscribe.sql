@@ -1,6 +1,6 @@
 -- subscribe: lets a queue have a job for everything that is published under matching topics.
 --
--- Locks:  as _change_queues; the queue's row, so that an old snapshot cannot subscribe a queue that
+-- Locks:  as _lock_queue_table; the queue's row, so that an old snapshot cannot subscribe a queue that
 --         is gone.
 -- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern; 40001 above READ COMMITTED if
 --         another transaction has just changed the queue or its subscriptions.
@@ -16,7 +16,7 @@ declare
 begin
   perform _check_caller('subscribe');
   perform _check_pattern(pattern);
-  perform _change_queues();
+  perform _lock_queue_table();
   target := _find_queue(queue);
   perform from queue q where q.version = target.version for share;
   insert into subscription (queue_id, pattern, created_at)

@@ -1,6 +1,6 @@
 -- unsubscribe: takes a pattern back from a queue.
 --
--- Locks:  as _change_queues.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern.
 -- Notes:  Jobs that the queue has already stay.
 create or replace function unsubscribe(pattern text, queue text)
@@ -15,7 +15,7 @@ declare
 begin
   perform _check_caller('unsubscribe');
   perform _check_pattern(pattern);
-  perform _change_queues();
+  perform _lock_queue_table();
   target := _find_queue(queue);
   delete from subscription s
   where s.queue_id = target.id and s.pattern = unsubscribe.pattern collate "C";

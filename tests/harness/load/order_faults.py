@@ -6,24 +6,30 @@ from harness.load.stress_faults import Change, paused
 
 SLOW_SPOTS: list[Change] = [
     # Between a look at who has a place, or at the clock, and what is made of it.
-    paused("_claim_in_order", "  return query\n  with claimed as ("),
-    paused("_throttled", "  update job j\n  set lease_until = least("),
-    paused("_line_up", "    update job j\n    set turn = 3"),
-    paused("_look_again", "    stamp := _reopen(ids);"),
+    paused("_claim_grouped", "  return query\n  with claimed as ("),
+    paused("_lock_limit_usage", "  update job j\n  set lease_until = least("),
+    paused("_park_group_backlog", "    update job j\n    set turn = 3"),
+    paused("_unpark_group_jobs", "    stamp := _register_job_lanes(ids);"),
     # Between a look at whom a job has to wait for, and the wait.
-    paused("_hold_back", "  with held as ("),
-    paused("_depend", "  select j.id, o.id as on_id into wrong"),
-    paused("_report", "  if concerned > 0 then"),
+    paused("_park_dependents", "  with held as ("),
+    paused("_add_dependencies", "  select j.id, o.id as on_id into wrong"),
+    paused("_record_link_outcome", "  if concerned > 0 then"),
 ]
 
 FAULTS: dict[str, tuple[str, list[Change]]] = {
     "limits are not locked": (
         "max_running",
-        [("_throttled", "not pg_try_advisory_xact_lock(_throttle_key(target.id))", "false")],
+        [
+            (
+                "_lock_limit_usage",
+                "not pg_try_advisory_xact_lock(_limit_lock_key(target.id))",
+                "false",
+            )
+        ],
     ),
     "who has the place does not know that others wait": (
         "stranded",
-        [("_line_up", "set awaited = true", "set awaited = null")],
+        [("_park_group_backlog", "set awaited = true", "set awaited = null")],
     ),
     "a job that is given back loses its place": (
         "overtaken",
@@ -34,15 +40,15 @@ FAULTS: dict[str, tuple[str, list[Change]]] = {
     ),
     "a parent does not look at its other children": (
         "before its children",
-        [("_must_wait", "l.job_id = _must_wait.job_id and l.outcome is null", "false")],
+        [("_has_unmet_deps", "l.job_id = _has_unmet_deps.job_id and l.outcome is null", "false")],
     ),
     "the last child lets nobody go": (
         "stranded",
-        [("_report", "  if concerned > 0 then", "  if false then")],
+        [("_record_link_outcome", "  if concerned > 0 then", "  if false then")],
     ),
     "an ack does not look for children": (
         "lost",
-        [("_carry_on", "  if cardinality(parents) = 0 then", "  if true then")],
+        [("_requeue_parents", "  if cardinality(parents) = 0 then", "  if true then")],
     ),
 }
 """By what is wrong: what it shows as, and the changes."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 Change = tuple[str, str, str]
 
-NO_SWEEP = ("_keep_house", "    perform _sweep_queue(queue_id, 1000);\n", "")
+NO_SWEEP = ("_maintain_queue", "    perform _sweep_queue(queue_id, 1000);\n", "")
 
 
 def paused(function: str, anchor: str) -> Change:
@@ -18,7 +18,7 @@ def paused(function: str, anchor: str) -> Change:
 
 SLOW_SPOTS: list[Change] = [
     # Before a producer takes its locks; after a new place is read, before a row is given it.
-    paused("_announce", "    perform\n      pg_advisory_xact_lock_shared("),
+    paused("_register_producer", "    perform\n      pg_advisory_xact_lock_shared("),
     paused("retry_many", "  with updated as ("),
     paused("release_many", "  with updated as ("),
     (
@@ -28,8 +28,8 @@ SLOW_SPOTS: list[Change] = [
         " else true end and pg_try_advisory_xact_lock_shared(",
     ),
     # Between what a mark is made from and the mark.
-    paused("_advance_marks", "    select j.run_at, j.id into first_ready"),
-    paused("_advance_marks", "    insert into mark "),
+    paused("_advance_watermarks", "    select j.run_at, j.id into first_ready"),
+    paused("_advance_watermarks", "    insert into mark "),
     paused("_sweep_lane", "  select\n    array_agg(x.id order by x.id) filter (where x.spent)"),
     paused("_sweep_lane", "  select j.run_at, j.id into oldest"),
     paused("_sweep_lane", "  insert into mark "),
@@ -40,41 +40,49 @@ SLOW_SPOTS: list[Change] = [
 FAULTS: dict[str, list[Change]] = {
     "the clock is read before the slot's lock": [
         (
-            "_announce",
-            "    clock := _now();\n    exit when _slot(clock) = slot;",
+            "_register_producer",
+            "    clock := _now();\n    exit when _time_bucket(clock) = slot;",
             "    exit;",
         ),
-        ("enqueue", "where _slot(s.clock) = _slot(current_timestamp)", ""),
+        ("enqueue", "where _time_bucket(s.clock) = _time_bucket(current_timestamp)", ""),
     ],
     "the mark is taken from jobs that can be locked": [
         (
-            "_advance_marks",
+            "_advance_watermarks",
             "    order by j.run_at, j.id\n    limit 1;",
             "    order by j.run_at, j.id\n    limit 1\n    for update skip locked;",
         ),
     ],
     "old snapshots write marks": [
-        ("_keep_house", "current_setting('transaction_isolation') <> 'read committed'", "false"),
+        (
+            "_maintain_queue",
+            "current_setting('transaction_isolation') <> 'read committed'",
+            "false",
+        ),
     ],
     # Whoever has a transaction id below the snapshot's xmax is taken to have ended. But xmax is the
     # newest *finished* transaction plus one, and others that began earlier may still be open.
     "the bound is the newest finished transaction": [
         (
-            "_settled",
+            "_producer_horizon",
             "  if pg_try_advisory_lock(lane_key)",
             "  return greatest(since, least(over, (\n"
             "    select max(j.enqueued_at) from job j\n"
-            "    where j.lane_id = _settled.lane_id\n"
+            "    where j.lane_id = _producer_horizon.lane_id\n"
             "      and j.xmin::text::bigint"
             " < pg_snapshot_xmax(pg_current_snapshot())::text::bigint)));\n"
             "  if pg_try_advisory_lock(lane_key)",
         ),
     ],
     "open producers are ignored": [
-        ("_settled", "return greatest(since, slot);", "return greatest(since, over);"),
+        ("_producer_horizon", "return greatest(since, slot);", "return greatest(since, over);"),
     ],
     "a tail passes open producers": [
-        ("_sweep_lane", "  settled := _settled(lane_id, last.tail);", "  settled := clock;"),
+        (
+            "_sweep_lane",
+            "  settled := _producer_horizon(lane_id, last.tail);",
+            "  settled := clock;",
+        ),
     ],
     "claims take what runs": [("claim", "          and r.lease_until is null\n", "")],
     "an expired lease is dropped": [

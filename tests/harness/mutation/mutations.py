@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 FUNCTIONS = ROOT / "sql" / "functions"
 
-READERS = ("doctor", "next_run_at", "_state")
+READERS = ("doctor", "next_run_at", "_job_state")
 """They tell and decide nothing, like all of sql/functions/inspect."""
 
 Edit = tuple[int, int, str]
@@ -34,7 +34,9 @@ BETWEEN = frozenset((
 TOKEN = re.compile(r"\w+|<=|>=|<>|:=|=>|::|->>?|<<|>>|[^\s\w]")
 
 LOCK = r"for (?:no key update|update|key share|share)(?: of \w+)?"
-LOCKS = re.compile(rf"lock|{LOCK}|_announce|_keep_house|_judge_groups|_look_again|_change_queues")
+LOCKS = re.compile(
+    rf"lock|{LOCK}|_register_producer|_maintain_queue|_evaluate_group_heads|_unpark_group_jobs|_lock_queue_table"
+)
 """After these a clock is read anew."""
 LIMITS = frozenset((
     "run_at", "lease_until", "expires_at", "attempt", "max_running", "rate_limit", "group_limit",
@@ -43,10 +45,10 @@ LIMITS = frozenset((
 BOUNDARY = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 REVERSED = {"<": ">", "<=": ">=", ">": "<", ">=": "<="}
 CALLS = {
-    "_announce": "_now()",
-    "_tie_up": "null",
-    "_report": "null",
-    "_look_again": "0",
+    "_register_producer": "_now()",
+    "_release_keys_and_slots": "null",
+    "_record_link_outcome": "null",
+    "_unpark_group_jobs": "0",
     "pg_try_advisory_xact_lock": "true",
     "pg_advisory_xact_lock_shared": "null",
 }

@@ -22,14 +22,14 @@ KILLERS = {
     "dead_letter_many/lock/1": (
         "races/test_interleavings.py::test_the_last_attempt_ends_once[dead_letter(1, 1)]"
     ),
-    "_cancel_family/wait/1": (
+    "_cancel_subtree/wait/1": (
         "races/test_interleavings_trees.py::test_a_tree_that_is_being_cancelled_starts_no_more_work"
         "[job_id from claim('q', 'w')-4-2-6]"
     ),
     "_sweep_lane/fence/3": (
         "races/test_order_races.py::test_a_lease_that_is_renewed_while_a_sweep_looks"
     ),
-    "_claim_in_order/clock/1": (
+    "_claim_grouped/clock/1": (
         "races/test_order_races.py::test_a_run_begins_when_its_claim_has_the_locks[as it is]"
     ),
     "promote/comparison/1": (

@@ -39,10 +39,10 @@ def test_what_is_not_granted_is_refused(
 
 def test_an_open_door_is_noticed(as_role: AsRole, conn: Connection) -> None:
     producer = as_role("producer")
-    conn.execute("grant execute on function pgq_sql._tie_up to public")
+    conn.execute("grant execute on function pgq_sql._release_keys_and_slots to public")
     conn.execute("grant delete on pgq_sql.mark to public")
     passed = try_doors(conn, producer).passed
-    assert any(one.startswith("1 rows: select pgq_sql._tie_up(") for one in passed)
+    assert any(one.startswith("1 rows: select pgq_sql._release_keys_and_slots(") for one in passed)
     assert "0 rows: delete from pgq_sql.mark" in passed
 
 

@@ -139,12 +139,12 @@ def test_capabilities_survive_truncating_all_tables(release, database, conn, as_
 def test_a_repair_does_not_hide_changed_functions(database, conn):
     conn.execute("""
         alter function pgq_sql.claim set jit = on;
-        alter function pgq_sql._timeline rename to _renamed;
+        alter function pgq_sql._wal_timeline rename to _renamed;
         grant execute on function pgq_sql.claim to public""")
     assert _install.migrate(database).repaired
     assert dict(conn.execute("select subject, detail from pgq_sql.doctor()").fetchall()) == {
         "claim(text,text,integer,interval)": "not as the release installed it",
-        "_timeline()": "missing",
+        "_wal_timeline()": "missing",
         "_renamed()": "new since the release was installed",
     }
 

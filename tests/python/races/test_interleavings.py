@@ -193,7 +193,7 @@ def test_a_heartbeat_goes_on_after_a_cancel_that_did_not_come_off(stage: Stage) 
 def test_a_job_that_changes_its_place_is_claimed_there(stage: Stage, race: Race) -> None:
     stage.say(*race.given)
     # The mark of the lane above goes past the place that the job has in its own.
-    wait_until(lambda: stage.say("_slot(_now()) > enqueued_at from job"))
+    wait_until(lambda: stage.say("_time_bucket(_now()) > enqueued_at from job"))
     stage.say("enqueue('q', priority => 5)", CLAIM, "sweep()")
     assert stage.say("max(head) > (select j.enqueued_at from job j where j.id = 1) from mark")
     stage.say("cancel(2)")
@@ -224,7 +224,7 @@ def test_the_second_is_announced_where_the_job_ends_up(
         meet(stage.conn, (first, one), (second, other), commits=True, waits=True)
         announced = stage.conn.execute(
             "select count(*) from pg_locks where pid = %s and locktype = 'advisory'"
-            " and (classid::bigint << 32) | objid::bigint = _lane_key((1 << 16) + 32768 + %s)",
+            " and (classid::bigint << 32) | objid::bigint = _lane_lock_key((1 << 16) + 32768 + %s)",
             [second.info.backend_pid, priority],
         ).fetchone()
         assert announced == (1,)

@@ -401,7 +401,7 @@ def test_a_claim_judges_a_group_by_a_clock_that_was_read_under_its_lock(stage: S
     try:
         with holder.transaction():
             holder.execute("select pg_advisory_xact_lock(1)")
-            claimer.execute("set test.pause = '_claim_in_order[^\\n]*initialization'")
+            claimer.execute("set test.pause = '_claim_grouped[^\\n]*initialization'")
             claim = Call(claimer, f"select {CLAIM}")
             wait_for_lock(stage.conn, claimer.info.backend_pid)
             assert say(other, "resume(1)") == "resumed"

@@ -44,12 +44,12 @@ def two_in_line(conn: Connection) -> tuple[object, object]:
 
 def test_who_is_let_go_during_a_claim_is_not_overtaken(queue: Connection, connect: Connect) -> None:
     """The claim has read its clock before, so that it does not take him itself."""
-    patch(queue, *slow("_claim_in_order", "  return query\n  with claimed as ("))
+    patch(queue, *slow("_claim_grouped", "  return query\n  with claimed as ("))
     first, second = two_in_line(queue)
     wait_until(lambda: scalar(queue, CLAIM) is None and scalar(queue, PASSED, first), 5)
     scalar(queue, ENQUEUE)
     # Housekeeping may lock the first one until the claim ends.
-    patch(queue, "_keep_house", "  perform _advance_marks(queue_id);\n", "  return;\n")
+    patch(queue, "_maintain_queue", "  perform _advance_watermarks(queue_id);\n", "  return;\n")
     with held_up(queue, connect(), CLAIM) as claim:
         assert scalar(queue, ACK, first) == "acked"
     assert claim.end() in (None, second)
@@ -63,7 +63,7 @@ def test_an_older_job_comes_while_a_claim_is_open(
     """It is first in the line now, but the place may be gone."""
     if not locks:
         lock = "pg_try_advisory_xact_lock(ready.key)"
-        patch(queue, "_walk", lock, "true")
+        patch(queue, "_scan_candidates", lock, "true")
     producer, claimer = connect(autocommit=False), connect(autocommit=False)
     older = scalar(producer, ENQUEUE)
     newer = scalar(queue, ENQUEUE)
@@ -72,7 +72,7 @@ def test_an_older_job_comes_while_a_claim_is_open(
     assert scalar(queue, CLAIM) == (None if locks else older)
 
 
-AFTER_ITS_LOOK = slow("_claim_in_order", "  if linked then")
+AFTER_ITS_LOOK = slow("_claim_grouped", "  if linked then")
 
 
 @pytest.mark.parametrize("reads", [True, False], ids=["as it is", "without another look"])
@@ -81,7 +81,7 @@ def test_a_run_begins_when_its_claim_has_the_locks(
 ) -> None:
     """Not when it was called: its start would count for rate_limit too short a time."""
     if not reads:
-        patch(queue, "_claim_in_order", "  clock := _now();\n", "")
+        patch(queue, "_claim_grouped", "  clock := _now();\n", "")
     patch(queue, *AFTER_ITS_LOOK)
     queue.execute("select pgq_sql.alter_queue('q', rate_limit => 1)")
     scalar(queue, ENQUEUE)
@@ -108,7 +108,7 @@ def test_a_job_that_changes_its_group_while_a_claim_judges_it(
     first = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == first
     scalar(queue, f"{keyed})", "other")
-    patch(queue, *slow("_claim_in_order", "  return query\n  with claimed as ("))
+    patch(queue, *slow("_claim_grouped", "  return query\n  with claimed as ("))
     with held_up(queue, connect(), CLAIM) as claim:
         assert scalar(queue, f"{keyed}, dedup_mode => 'replace')", "g") == "replaced"
     assert claim.end() is None
@@ -133,7 +133,7 @@ def test_a_job_that_begins_again_counts_once(queue: Connection, connect: Connect
 def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect: Connect) -> None:
     """The sweep has found it, above the mark, and does not take it from who has it."""
     queue.execute(CLOCK.read_bytes())
-    patch(queue, *slow("_lapsed", "  return array("))
+    patch(queue, *slow("_expired_leases_past_head", "  return array("))
     first, second = scalar(queue, FREE), scalar(queue, FREE)
     holder, sweeper = connect(autocommit=False), connect()
     holder.execute("select pgq_sql.suspend(%s)", [first])
@@ -148,11 +148,11 @@ def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect:
 
 def test_marks_move_on_while_a_sweep_brings_a_job_back(queue: Connection, connect: Connect) -> None:
     """It comes back where the sweep has announced it, not where its clock was before."""
-    for one in (NO_SWEEP, slow("_sweep_lane", "    perform _announce(lane_id);")):
+    for one in (NO_SWEEP, slow("_sweep_lane", "    perform _register_producer(lane_id);")):
         patch(queue, *one)
     job = scalar(queue, FREE)
     assert scalar(queue, "select job_id from pgq_sql.claim('q', 'w', 1, '1 ms')") == job
-    sweeper, slot = connect(autocommit=False), "select pgq_sql._slot(pgq_sql._now())"
+    sweeper, slot = connect(autocommit=False), "select pgq_sql._time_bucket(pgq_sql._now())"
     recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
     with held_up(queue, sweeper, recovered) as sweep:
         began = scalar(queue, slot)
@@ -165,7 +165,7 @@ def test_marks_move_on_while_a_sweep_brings_a_job_back(queue: Connection, connec
 
 def test_to_depend_on_a_job_that_ends_meanwhile(queue: Connection, connect: Connect) -> None:
     """It was seen alive, and is gone before it is linked."""
-    patch(queue, *slow("_depend", "  insert into link "))
+    patch(queue, *slow("_add_dependencies", "  insert into link "))
     first = scalar(queue, ENQUEUE)
     depend = "select job_id from pgq_sql.enqueue('q', depends_on => array[%s::bigint])"
     assert scalar(queue, CLAIM) == first
@@ -210,7 +210,7 @@ def test_a_holder_that_goes_on_to_wait_for_its_child_holds_no_place(
     queue: Connection, connect: Connect
 ) -> None:
     """A claim has seen that it has the group's place, and lets nobody wait for it all the same."""
-    patch(queue, *slow("_line_up", "      update job j\n      set awaited = true"))
+    patch(queue, *slow("_park_group_backlog", "      update job j\n      set awaited = true"))
     parent = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == parent
     add = "select job_id from pgq_sql.enqueue('q', group_key => 'g', parent_id => %s)"

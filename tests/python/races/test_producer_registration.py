@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 PLACED = """
 select j.id,
-  exists (select from own l where l.key = _lane_key(j.lane_id))
+  exists (select from own l where l.key = _lane_lock_key(j.lane_id))
     and exists (
       select
       from own l
-      join generate_series(_slot(_now() - interval '9 s'), _slot(_now()), '100 ms') s (slot)
-        on l.key = _slot_key(j.lane_id, s.slot)) as announced
+      join generate_series(_time_bucket(_now() - interval '9 s'), _time_bucket(_now()), '100 ms') s (slot)
+        on l.key = _bucket_lock_key(j.lane_id, s.slot)) as announced
 from job j
 where j.xmin::text::bigint >= %s and j.run_at < 'infinity' and j.lease_until is null
 order by j.id
@@ -101,6 +101,6 @@ def test_a_slot_that_is_not_over_is_not_settled(opened: Stage) -> None:
     producer = stage.session()
     with producer.transaction():
         say(producer, ENQUEUE)
-        began = stage.say("_slot(_now())")
-        wait_until(lambda: stage.say("_slot(_now())") != began)
-        assert stage.say("_settled((1 << 16) + 32768, _now()) <= _now()")
+        began = stage.say("_time_bucket(_now())")
+        wait_until(lambda: stage.say("_time_bucket(_now())") != began)
+        assert stage.say("_producer_horizon((1 << 16) + 32768, _now()) <= _now()")

@@ -24,7 +24,7 @@ FIRST = 1 << 32
 
 
 def take_over(conn: Connection) -> None:
-    patch(conn, "_timeline", "- 1::bigint", "")
+    patch(conn, "_wal_timeline", "- 1::bigint", "")
 
 
 def make(conn: Connection, group: str | None = None) -> int:

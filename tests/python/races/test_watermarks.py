@@ -49,7 +49,7 @@ def producer_slow_to_lock(connect: Connect, delay: str | None = None) -> bool:
     """The producer is descheduled between its first look at the clock and its lock."""
     producer, other = connect(autocommit=False), connect()
     # As in a session that has made jobs before: without options it is one statement.
-    producer.execute("select pgq_sql._enter_timeline()")
+    producer.execute("select pgq_sql._handle_failover()")
     producer.execute("set test.slow = 'once'")
     found: list[int] = []
     thread = threading.Thread(target=lambda: found.append(enqueue(producer, delay)))
@@ -62,7 +62,7 @@ def producer_slow_to_lock(connect: Connect, delay: str | None = None) -> bool:
 
 
 def producer_with_options_slow_to_lock(connect: Connect) -> bool:
-    """The same for a call that _announce sees to."""
+    """The same for a call that _register_producer sees to."""
     return producer_slow_to_lock(connect, "0")
 
 
@@ -100,7 +100,7 @@ SLOW_LOCK = (
     " and pg_try_advisory_xact_lock_shared(",
 )
 SLOW_LOCK_WITH_OPTIONS = (
-    "_announce",
+    "_register_producer",
     "    perform\n",
     "    if current_setting('test.slow', true) = 'once' then\n"
     "      perform set_config('test.slow', '', false), pg_sleep(1.2);\n    end if;\n    perform\n",
@@ -117,39 +117,43 @@ SCENARIOS: dict[Scenario, list[tuple[str, str, str]]] = {
 FAULTS: dict[str, tuple[Scenario, tuple[str, str, str]]] = {
     "open producers are ignored": (
         producer_still_open,
-        ("_settled", "return greatest(since, slot);", "return greatest(since, over);"),
+        ("_producer_horizon", "return greatest(since, slot);", "return greatest(since, over);"),
     ),
     "the bound is the newest finished transaction": (
         producer_still_open,
         (
-            "_settled",
+            "_producer_horizon",
             "return greatest(since, slot);",
             "return case when txid_snapshot_xmax(txid_current_snapshot()) > 0 then over end;",
         ),
     ),
     "the clock is read before the lock": (
         producer_slow_to_lock,
-        ("enqueue", "where _slot(s.clock) = _slot(current_timestamp)", ""),
+        ("enqueue", "where _time_bucket(s.clock) = _time_bucket(current_timestamp)", ""),
     ),
     "the clock is not read again under the lock": (
         producer_with_options_slow_to_lock,
         (
-            "_announce",
-            "    clock := _now();\n    exit when _slot(clock) = slot;",
+            "_register_producer",
+            "    clock := _now();\n    exit when _time_bucket(clock) = slot;",
             "    exit;",
         ),
     ),
     "the mark is taken from jobs that can be locked": (
         claim_rolled_back,
         (
-            "_advance_marks",
+            "_advance_watermarks",
             "    order by j.run_at, j.id\n    limit 1;",
             "    order by j.run_at, j.id\n    limit 1\n    for update skip locked;",
         ),
     ),
     "old snapshots write marks": (
         claim_with_an_old_snapshot,
-        ("_keep_house", "current_setting('transaction_isolation') <> 'read committed'", "false"),
+        (
+            "_maintain_queue",
+            "current_setting('transaction_isolation') <> 'read committed'",
+            "false",
+        ),
     ),
 }
 

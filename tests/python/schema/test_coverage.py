@@ -30,7 +30,7 @@ COVERAGE = """
     from pg_proc p
     join pg_language l on l.oid = p.prolang and l.lanname = 'plpgsql'
     where p.pronamespace = 'pgq_sql'::regnamespace
-      -- It fails on polymorphic functions: _dims.
+      -- It fails on polymorphic functions: _array_bounds.
       and 'anyarray'::regtype <> all (p.proargtypes::oid[])
     order by 3, 4, 1"""
 

@@ -25,7 +25,7 @@ def test_a_fault_would_be_found(conn: Connection) -> None:
         "create or replace function pgq_sql._next_tick("
         " times bigint[], every interval, timezone text, after timestamptz)"
         " returns timestamptz language sql stable"
-        " return _next_run(times, timezone, after) + interval '1 hour'"
+        " return _cron_next_in_zone(times, timezone, after) + interval '1 hour'"
     )
     found = compare(conn, drawn(seed=7, count=50))
     assert len(found.faults) > 50

@@ -9,9 +9,9 @@ from support.servers import ROOT
 CLAIM = "select token >> 32 from {0}.enqueue('q'), lateral {0}.claim('q', outcome)"
 
 
-def set_timeline(conn, timeline, schema="pgq_sql"):
+def set_timeline(conn, timeline, schema="pgq_sql", function="_wal_timeline"):
     conn.execute(
-        f"create or replace function {schema}._timeline() returns bigint return {timeline}"
+        f"create or replace function {schema}.{function}() returns bigint return {timeline}"
     )
 
 
@@ -42,7 +42,7 @@ def test_a_standby_that_missed_an_epoch_does_not_reuse_it(conn, connect, start, 
 def test_the_upgrade_starts_at_the_highest_stored_token(database, conn, connect):
     _install.migrate(database, to="0001", downgrade=True)
     for timeline in (3, 0):
-        set_timeline(conn, timeline)
+        set_timeline(conn, timeline, function="_timeline")
         assert epoch_of_next_claim(connect()) == timeline
     _install.migrate(database)
     assert epoch_of_next_claim(connect()) == 3
@@ -91,8 +91,8 @@ def test_one_transaction_adds_children_in_two_installations(database, conn):
 def test_installations_use_different_lock_keys(database, conn):
     _install.migrate(database, schema="second")
     calls = (
-        "_lane_key(98304)", "_slot_key(98304, '2026-01-01')", "_idle_key(1)", "_group_key(1, 'g')",
-        "_link_key()", "_throttle_key(1)", "_epoch_lock_key()", "_channel(1)",
+        "_lane_lock_key(98304)", "_bucket_lock_key(98304, '2026-01-01')", "_idle_lock_key(1)", "_group_lock_key(1, 'g')",
+        "_link_lock_key()", "_limit_lock_key(1)", "_epoch_lock_key()", "_channel(1)",
     )  # fmt: skip
     keys = [
         conn.execute(f"select {schema}.{call}").fetchone()

@@ -21,15 +21,15 @@ ACCEPTED = {
     ("_delete_history", "routine is marked as VOLATILE, should be STABLE"),
     ("_expiry_days", "routine is marked as VOLATILE, should be STABLE"),
     # The oid of this schema's own table is the same for a statement, not for all time.
-    ("_idle_key", "routine is marked as STABLE, should be IMMUTABLE"),
-    ("_lane_key", "routine is marked as STABLE, should be IMMUTABLE"),
+    ("_idle_lock_key", "routine is marked as STABLE, should be IMMUTABLE"),
+    ("_lane_lock_key", "routine is marked as STABLE, should be IMMUTABLE"),
     # They lock rows, which a stable function may not.
-    ("_at_hand", "routine is marked as VOLATILE, should be STABLE"),
-    ("_dead_ids", "routine is marked as VOLATILE, should be STABLE"),
-    ("_whole_trees", "routine is marked as VOLATILE, should be STABLE"),
+    ("_try_lock_ready", "routine is marked as VOLATILE, should be STABLE"),
+    ("_lock_dead_jobs", "routine is marked as VOLATILE, should be STABLE"),
+    ("_lock_dead_trees", "routine is marked as VOLATILE, should be STABLE"),
     # Their loops end by RETURN alone.
-    ("_take_key", "control reached end of function without RETURN"),
-    ("_seen_alive", "control reached end of function without RETURN"),
+    ("_reserve_key", "control reached end of function without RETURN"),
+    ("_require_live_jobs", "control reached end of function without RETURN"),
 }
 
 

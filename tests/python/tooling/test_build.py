@@ -171,7 +171,7 @@ MISTAKES: dict[str, tuple[Callable[[Tree], object], str]] = {
     ),
     "folder": (
         lambda tree: tree.add("odd/x.sql", "select 1;"),
-        "sql/odd/x.sql: not in one of schema, tables, functions, views",
+        "sql/odd/x.sql: not in one of types, tables, functions, views",
     ),
     "order": (
         lambda tree: tree.add("tables/late.sql", "create table late ();"),

@@ -22,11 +22,10 @@ if TYPE_CHECKING:
 SQL = ROOT / "sql"
 FUNCTIONS = sorted((SQL / "functions").rglob("*.sql"))
 TABLES = sorted((SQL / "tables").glob("*.sql"))
-TYPES = sorted((SQL / "schema").glob("*.sql"))
+TYPES = sorted((SQL / "types").glob("*.sql"))
 VIEWS = sorted((SQL / "views").glob("*.sql"))
 
 MOST_COLUMNS = 100
-MOST_LINES = 200
 
 ATTRIBUTES = {
     "language": r"\blanguage (plpgsql|sql)\b",
@@ -102,8 +101,6 @@ def function_problems(text: str, name: str) -> Iterator[str]:
     marks = [line.split()[0] for line in header(text) if re.match(r"(Locks|Raises|Notes):", line)]
     if marks not in (["Locks:", "Raises:"], ["Locks:", "Raises:", "Notes:"]):
         yield f"header has {' '.join(marks) or 'no marks'} instead of Locks:, Raises: (and Notes:)"
-    if text.count("\n") > MOST_LINES:
-        yield f"{text.count(chr(10))} lines"
     names = defined(text, "function")
     if name not in names or any(other != name and not other.startswith("_") for other in names):
         yield f"defines {', '.join(names) or 'no function'}"

@@ -3,7 +3,7 @@
 --
 -- A notification is sent at commit, and a test never commits. But whoever sends one asks for the
 -- channel first, and nobody else in these tests does.
-create or replace function pgq_sql._nobody_waits(queue_id bigint)
+create or replace function pgq_sql._no_idle_consumer(queue_id bigint)
 returns boolean
 language sql
 volatile

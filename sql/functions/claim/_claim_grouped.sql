@@ -1,0 +1,147 @@
+-- _claim_grouped: claim, for a queue with groups. linked: whether jobs may wait for others, too.
+--
+-- Locks:  as claim; advisory locks on groups until the transaction ends, which are only tried,
+--         hundreds of them if those in front have to wait; as _park_group_backlog.
+-- Raises: 25001 above READ COMMITTED: an old snapshot does not show who has a group's places.
+-- Notes:  Jobs are looked at in run order until n of them may run. Groups are judged under their
+--         locks, by a statement that began later. Who gets one of a group's places has it until it
+--         ends, through retries and releases. Jobs that have to wait are passed, and put out of the
+--         way (_park_group_backlog) if they are many or the claim comes up short, so that an idle consumer is
+--         told when their turn comes; others by _maintain_queue. What was ready may be in other hands
+--         by now: then it answers fewer, or if none is left looks again, at more. together: see
+--         claim_group.
+create or replace function _claim_grouped(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false,
+  round integer default 1
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  target constant queue := _find_queue(queue);
+  front record;
+  next_ones tid[];
+  singles bigint[];
+  run_of text;
+  judged boolean;
+  taken bigint;
+  short boolean;
+  again boolean;
+  tail timestamptz;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('to claim from a queue with groups or limits');
+  tail := _queue_tail(target.id, clock);
+
+  front := _scan_candidates(target, n, together, round);
+  judged := cardinality(front.unjudged) > 0 and _evaluate_deps(front.unjudged[:1000]) > 0;
+  if linked then
+    perform _evaluate_group_heads(target, front.groups);
+  end if;
+  clock := _now();
+  next_ones := case target.group_limit
+    when 1 then _first_in_groups(target, front.groups, tail, clock)
+    else _next_in_groups(
+      target, front.groups, case when front.enough then front.shares end, tail, clock, null)
+  end;
+  if round > 2 or target.group_limit > 1 then
+    -- There may be more than n: others held what was found, or a group has several.
+    next_ones := _order_candidates(front.free, next_ones, target.group_limit = 1);
+    singles := front.free;
+    front.free := '{}';
+  end if;
+  if together and cardinality(next_ones) > 0 then
+    next_ones := _try_lock_ready(next_ones, 1, clock);
+    run_of := (select x.group_key from job x where x.ctid = next_ones[1]);
+    if run_of is not null then
+      next_ones := _lock_group_batch(target, run_of, tail, n);
+      clock := _now();
+    else
+      next_ones := _order_candidates(singles, '{}', true);
+    end if;
+  end if;
+  return query
+  with claimed as (
+    update job j
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+      attempt = j.attempt + 1,
+      turn = case when j.group_key is not null then 1 else j.turn end,
+      worker = _claim_grouped.worker,
+      lease_until = clock + coalesce(
+        _claim_grouped.visibility_timeout,
+        j.visibility_timeout,
+        case when j.settings = target.version then target.visibility_timeout
+          else (select q.visibility_timeout from queue q where q.version = j.settings) end)
+    where j.ctid = any (array(
+        select x.ctid
+        from job x
+        where x.id = any (front.free)
+          and x.group_key is null
+          and x.run_at <= clock
+          and x.lease_until is null
+          and (x.expires_at is null or x.expires_at > clock)
+        for update skip locked
+      ) || array(
+        select x.ctid
+        from unnest(next_ones) u (ctid)
+        cross join lateral (
+          select y.ctid
+          from job y
+          where y.ctid = u.ctid
+            and y.run_at <= clock
+            and y.lease_until is null
+            and (y.expires_at is null or y.expires_at > clock)
+          for update skip locked
+        ) x
+        limit n - cardinality(front.free)
+      ))
+    returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings, j.lane_id,
+      j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error, j.parent_id,
+      j.children
+  )
+  select
+    c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+    coalesce(
+      c.max_attempts,
+      case when c.settings = target.version then target.max_attempts
+        else (select q.max_attempts from queue q where q.version = c.settings) end),
+    ((c.lane_id & 65535) - 32768)::integer, c.group_key,
+    case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+    c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
+    nullif(c.children, 0)
+  from claimed c
+  order by case when together then coalesce(c.resume_at, c.run_at) end,
+    case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+
+  get diagnostics taken = row_count;
+  -- Of groups that were counted on, others may just have taken the next job.
+  short := taken < case when together or front.enough then 1 else n end;
+  again := short and (judged or front.enough);
+  if short and (round > 3 or not again) or front.passed > 200 then
+    again := _park_group_backlog(target, 1000) and short or again;
+  end if;
+  if again and round < 6 then
+    return query
+    select *
+    from _claim_grouped(
+      queue, worker, (n - taken)::integer, visibility_timeout, linked, together, round + 1);
+  end if;
+end
+$$;
+
+comment on function _claim_grouped is
+  'claim, for a queue with groups. Private.';

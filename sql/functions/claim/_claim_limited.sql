@@ -1,0 +1,52 @@
+-- _claim_limited: claim, for a queue with max_running or rate_limit: as many as these leave.
+--
+-- Locks:  as _lock_limit_usage and _claim_grouped.
+-- Raises: as _claim_grouped.
+-- Notes:  One claim at a time; others get nothing meanwhile.
+create or replace function _claim_limited(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('to claim from a queue with groups or limits');
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
+  ), noted as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  )
+  select * from claimed;
+end
+$$;
+
+comment on function _claim_limited is 'claim, for a queue with limits. Private.';

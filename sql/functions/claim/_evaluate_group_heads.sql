@@ -1,0 +1,49 @@
+-- _evaluate_group_heads: has those judged that are next in line in some groups and may have to wait for
+-- other jobs: until then they keep the place from those behind.
+--
+-- Locks:  as _evaluate_deps.
+-- Raises: nothing.
+-- Notes:  Looks again while some went away, for the next ones may be like them. Those that somebody
+--         else holds stay as they are.
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  judged bigint[];
+  next_ones bigint[];
+begin
+  for round in 1..10 loop
+    next_ones := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (0), (2)) line (turn)
+      cross join lateral (
+        select j.id, j.linked and j.children is null as unjudged
+        from job j
+        where (j.lane_id >> 16) = target.id
+          and j.group_key = g.key
+          and j.turn = line.turn
+          and j.turn <> 1
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit target.group_limit + 10
+      ) x
+      where x.unjudged);
+    exit when next_ones in ('{}', judged);
+    perform _evaluate_deps(next_ones);
+    judged := next_ones;
+  end loop;
+end
+$$;
+
+comment on function _evaluate_group_heads is
+  'Has those judged that are next in line in some groups. Private.';

@@ -1,0 +1,58 @@
+-- _evaluate_lane_heads: has the next n jobs of each lane judged that may have to wait for others.
+--
+-- Locks:  as _evaluate_deps.
+-- Raises: nothing.
+-- Notes:  If too few of them may run it looks further, at a thousand at most: thousands may have
+--         lost the one they waited for, and a claim that finds nothing ends a worker's round.
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  next_ones bigint[];
+  ready bigint;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  loop
+    select array_agg(r.id) filter (where r.unjudged), count(*) filter (where not r.unjudged)
+    into next_ones, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _evaluate_lane_heads.queue_id << 16 and (_evaluate_lane_heads.queue_id << 16) + 65535
+    ) lane
+    left join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
+    ) m on m.head <= clock
+    cross join lateral (
+      select j.id,
+        (j.linked and j.turn is not null and j.children is null) is true as unjudged
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    exit when next_ones is null or ready + _evaluate_deps(next_ones) >= n or reach >= 1000;
+    reach := least(10 * reach, 1000);
+  end loop;
+end
+$$;
+
+comment on function _evaluate_lane_heads is
+  'Judges the next jobs that may have to wait for others. Private.';

@@ -1,0 +1,82 @@
+-- _lock_limit_usage: which leases of a queue with limits still run, and which starts still count.
+--
+-- Locks:  an advisory lock on the queue until the transaction ends, only tried: null if another
+--         claim has it. Rows of jobs whose lease ran out, skipping those that others hold.
+-- Raises: nothing.
+-- Notes:  Exact under any race: no other claim is open, and all that were have committed before the
+--         statements here began. An ack, a release or a renewal that is still open counts as
+--         running. A lease that ran out is ended for good before its place is given away: a
+--         heartbeat that is just waiting for the row would otherwise renew it.
+--         Without a row, as when a limit was set just now, all jobs of the queue are looked at
+--         once. A claim that was open meanwhile is not seen.
+create or replace function _lock_limit_usage(target queue)
+returns throttle
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  state throttle;
+begin
+  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
+    return null;
+  end if;
+  clock := _now();
+  select * into state
+  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if found then
+    delete from throttle t where t.queue_id = target.id and t.seq < state.seq;
+  else
+    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
+    into state.job_ids, state.tokens
+    from (
+      select distinct l.id
+      from lane l where l.id between target.id << 16 and (target.id << 16) + 65535
+    ) lane
+    cross join lateral (
+      select r.id, r.token
+      from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and r.run_at <= clock
+        and r.lease_until is not null
+    ) j;
+  end if;
+
+  update job j
+  set lease_until = least(j.lease_until, j.enqueued_at)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (state.job_ids) and x.lease_until <= clock
+    for update skip locked));
+  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
+  into state.job_ids, state.tokens
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j
+    where j.id = r.id and j.token = r.token and j.lease_until > j.enqueued_at
+    offset 0
+  ) running;
+
+  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
+  into state.counted_until, state.counted
+  from (
+    select c.until, sum(c.n)::integer as n
+    from unnest(state.counted_until, state.counted) c (until, n)
+    where c.until > clock
+    group by c.until
+  ) s;
+  state.queue_id := target.id;
+  return state;
+end
+$$;
+
+comment on function _lock_limit_usage is
+  'Leases and starts that count for the limits of a queue; null while another claim is at it. '
+  'Private.';

@@ -1,0 +1,49 @@
+-- _order_candidates: free jobs, and those that may run next in their groups, in the order in which claims
+-- take them: by priority and run time, but within a group as they are given.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The first one of a group has the place of the group's highest, and so on.
+create or replace function _order_candidates(free bigint[], next_ones tid[], one_of_each boolean)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if one_of_each then
+    return array(
+      select x.ctid
+      from job x
+      where x.ctid = any (next_ones || array(
+        select y.ctid from job y where y.id = any (free) and y.group_key is null))
+      order by x.lane_id desc, x.run_at, x.id);
+  end if;
+  return array(
+    with candidate as (
+      select x.ctid, '' as key, 0::bigint as place, x.lane_id, x.run_at, x.id
+      from job x where x.id = any (free) and x.group_key is null
+      union all
+      select u.ctid, concat('of ', x.group_key), u.place, x.lane_id, x.run_at, x.id
+      from unnest(next_ones) with ordinality u (ctid, place)
+      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
+    ), ranked as (
+      select c.*,
+        row_number() over (partition by c.key order by c.place, c.lane_id desc, c.run_at, c.id)
+          as turn,
+        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
+      from candidate c
+    )
+    select r.ctid
+    from ranked r
+    join ranked s on s.rank = r.turn and s.key = r.key
+    order by s.lane_id desc, s.run_at, s.id
+  );
+end
+$$;
+
+comment on function _order_candidates is 'Jobs in the order in which claims take them. Private.';

@@ -1,0 +1,110 @@
+-- _scan_candidates: the jobs at the front of a queue, in run order, until there are enough for a claim of n:
+-- those without a group, and the groups of the others.
+--
+-- Locks:  advisory locks on groups until the transaction ends, which are only tried.
+-- Raises: nothing.
+-- Notes:  A group counts for as many jobs as were met of it and may run at once: its share.
+--         together: see claim_group.
+--         In later rounds others held what was found. The second one looks no further: mostly they
+--         have just taken it, and that can be seen now. The next ones do.
+--         Groups are told apart by the keys of their locks: numbers are compared sooner than texts.
+create or replace function _scan_candidates(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unjudged bigint[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  most_groups constant bigint := case when together then 1 + 100 * further
+    else 250 + 250 * further end;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  place integer;
+  found bigint := 0::bigint;
+  looked_at bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unjudged := array[]::bigint[];
+  passed := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unjudged
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between target.id << 16 and (target.id << 16) + 65535
+      order by l.id desc
+    ) lane
+    left join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
+    ) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.linked and j.turn is not null and j.children is null as unjudged
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      -- One in front of the others says that its group, which has one place, is busy.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    looked_at := looked_at + 1;
+    if ready.unjudged then
+      unjudged := unjudged || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      passed := passed + 1;
+    else
+      place := array_position(keys, ready.key);
+      if place is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[place] < target.group_limit then
+        shares[place] := shares[place] + 1;
+        found := found + 1;
+      else
+        -- It has its share, or another claim is looking at it just now.
+        busy := busy || ready.key;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= most_groups
+      or looked_at >= n::bigint + 5000;
+  end loop;
+  enough := found >= wanted or cardinality(groups) >= most_groups;
+end
+$$;
+
+comment on function _scan_candidates is 'What is at the front of a queue, for a claim. Private.';

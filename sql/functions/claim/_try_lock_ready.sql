@@ -1,0 +1,32 @@
+-- _try_lock_ready: the first n of these jobs, in their order, whose rows nobody else holds.
+--
+-- Locks:  their rows, skipping those that others hold.
+-- Raises: nothing.
+create or replace function _try_lock_ready(places tid[], n integer, clock timestamptz)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from unnest(places) u (ctid)
+    cross join lateral (
+      select y.ctid
+      from job y
+      where y.ctid = u.ctid
+        and y.run_at <= clock
+        and y.lease_until is null
+        and (y.expires_at is null or y.expires_at > clock)
+      for update skip locked
+    ) x
+    limit n);
+end
+$$;
+
+comment on function _try_lock_ready is 'Jobs whose rows can be had at once. Private.';

@@ -1,0 +1,53 @@
+-- claim_group: takes up to n jobs of one group under a lease, in their order, for a handler that
+-- does them together.
+--
+-- Locks:  as claim.
+-- Raises: as claim; 25001 above READ COMMITTED.
+-- Notes:  The first ready job whose group has a free place decides. Each job of the run counts
+--         towards group_limit: the rest of the group waits until fewer than that are left of it.
+--         What is retried or released of it comes again before them.
+create or replace function claim_group(
+  queue text,
+  worker text,
+  n integer default 10,
+  visibility_timeout interval default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  linked boolean;
+begin
+  -- Claims nothing, but checks the arguments.
+  perform claim(queue, worker, 0, visibility_timeout);
+  if n > 0 then
+    if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
+      perform _maintain_queue(target.id);
+    end if;
+    linked := exists (
+      select from lane l
+      where l.id between target.id << 16 and (target.id << 16) + 65535 and l.linked);
+    if linked then
+      perform _evaluate_lane_heads(target.id, n);
+    end if;
+    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
+      return query
+      select *
+      from _claim_limited(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+    else
+      return query
+      select *
+      from _claim_grouped(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+    end if;
+  end if;
+end
+$$;
+
+comment on function claim_group is
+  'Takes up to n jobs of one group under a lease, in their order, for a handler that does them '
+  'together: settle them in that order. Jobs without a group come together, too. Answers as claim. '
+  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';

@@ -1,0 +1,18 @@
+-- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cleanup_item(
+  job_id bigint,
+  lane_id bigint,
+  dedup_key text,
+  group_key text,
+  awaited boolean
+)
+returns loose_end
+language sql
+immutable
+return case when dedup_key is not null or awaited
+  then row(job_id, lane_id >> 16, dedup_key, group_key, awaited)::loose_end end;
+
+comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';

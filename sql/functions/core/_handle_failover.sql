@@ -1,0 +1,40 @@
+-- _handle_failover: starts a new epoch if the server's WAL timeline has changed.
+--
+-- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
+--         Other sessions wait for the new epoch, not for that transaction.
+-- Raises: nothing.
+-- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
+--         or claims. The epoch rises by one for each timeline that has passed, because each of them
+--         may have used an epoch that this server never received. A lower timeline means that
+--         pg_upgrade or a restore has restarted the count.
+create or replace function _handle_failover()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  here constant bigint := _wal_timeline();
+  previous bigint;
+begin
+  while pg_sequence_last_value('timeline') is distinct from here loop
+    if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      previous := pg_sequence_last_value('timeline');
+      if previous is null then
+        perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
+      elsif previous <> here then
+        perform _start_epoch(
+          step => case when here > previous then here - previous else here + 1 end,
+          at_least => here);
+      end if;
+      perform setval('timeline', here);
+    else
+      perform pg_sleep(0.001);
+    end if;
+  end loop;
+  perform set_config(_setting_name('timeline'), here::text, false);
+end
+$$;
+
+comment on function _handle_failover is
+  'Starts a new epoch if the server''s WAL timeline has changed. Private.';

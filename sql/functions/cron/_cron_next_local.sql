@@ -1,0 +1,61 @@
+-- _cron_next_local: the first time after another at which a cron expression is due, on a clock that is
+-- never changed. times: what _parse_cron answers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Goes from month to month, not from minute to minute: the days of a month that are due
+--         are one mask. 40 years are enough to find the rarest day, a 29th of February that is
+--         some weekday; what has not come by then never will, as `0 0 30 2 *`: null.
+--         34630287489 has a one in each seventh bit: it repeats a week.
+create or replace function _cron_next_local(times bigint[], after timestamp)
+returns timestamp
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  start constant timestamp := date_trunc('minute', after) + interval '1 minute';
+  year integer := date_part('year', start)::integer;
+  month integer := date_part('month', start)::integer;
+  day integer := date_part('day', start)::integer;
+  hour integer := date_part('hour', start)::integer;
+  minute integer := _first_bit(times[1], date_part('minute', start)::integer);
+  last_year constant integer := year + 40;
+  month_begins date;
+  weeks bigint;
+  found_day integer;
+begin
+  if minute is null or (times[2] >> hour) & 1 = 0 then
+    hour := _first_bit(times[2], hour + 1);
+    minute := _first_bit(times[1], 0);
+  end if;
+  if hour is null then
+    day := day + 1;
+    hour := _first_bit(times[2], 0);
+  end if;
+  while year <= last_year loop
+    if (times[4] >> month) & 1 = 1 then
+      month_begins := make_date(year, month, 1);
+      weeks := times[5] * 34630287489 >> date_part('dow', month_begins)::integer << 1;
+      found_day := _first_bit(
+        case when times[6] = 1 then times[3] | weeks else times[3] & weeks end, day);
+      if found_day <= (month_begins + interval '1 month')::date - month_begins then
+        if found_day > day then
+          hour := _first_bit(times[2], 0);
+          minute := _first_bit(times[1], 0);
+        end if;
+        return make_timestamp(year, month, found_day, hour, minute, 0);
+      end if;
+    end if;
+    -- Any day from the first on is later than the one it began with.
+    day := 0;
+    year := year + month / 12;
+    month := month % 12 + 1;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _cron_next_local is
+  'First time after another at which a parsed cron expression is due, without regard to time '
+  'zones; null: never. Private.';

@@ -1,0 +1,29 @@
+-- _utc_offset_change: the instant, after `since` and not after `until`, at which a time zone changes its
+-- offset. There must be one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _utc_offset_change(timezone text, since timestamptz, until timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  before constant interval := since at time zone timezone - since at time zone 'UTC';
+  middle timestamptz;
+begin
+  while until - since > interval '1 second' loop
+    middle := since + date_trunc('second', (until - since) / 2);
+    if middle at time zone timezone - middle at time zone 'UTC' = before then
+      since := middle;
+    else
+      until := middle;
+    end if;
+  end loop;
+  return until;
+end
+$$;
+
+comment on function _utc_offset_change is
+  'Instant in a span at which a time zone changes its offset. Private.';

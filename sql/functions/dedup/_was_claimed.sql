@@ -1,0 +1,18 @@
+-- _was_claimed: whether a job has ever been claimed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _was_claimed(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+begin
+  return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
+end
+$$;
+
+comment on function _was_claimed is 'Whether a job has ever been claimed. Private.';

@@ -1,0 +1,68 @@
+-- _add_dependencies: lets jobs that were just inserted wait until others have ended.
+--
+-- Locks:  the rows of the others, let go at once: whoever is just ending one is waited for. Until
+--         the transaction ends the shared lock of those who have named jobs (_link_lock_key), for which
+--         nobody waits.
+-- Raises: JQ003 one of them is no live job; JQ004 they could come to wait for each other.
+-- Notes:  A job also waits for its children, which may come at any time. So that no circle can
+--         arise, not even from what two transactions do at once, jobs may depend on those of older
+--         trees, and children of one parent on their elder siblings.
+--         From here on the others may end: they are not held up. So they are linked whether they
+--         are still there or not. The commit marks them, or finds them gone (_flag_linked).
+create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  others constant bigint[] := _require_live_jobs(depends_on);
+  lane bigint;
+  wrong record;
+begin
+  select j.id, o.id as on_id into wrong
+  from job j
+  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
+  where j.id = any (ids)
+    and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
+    and (o.parent_id = j.parent_id and o.id < j.id) is not true
+  limit 1;
+  if found then
+    raise exception 'the jobs could come to wait for each other'
+      using errcode = 'JQ004',
+        detail = format('job %s is to depend on job %s', wrong.id, wrong.on_id),
+        hint = 'A child may depend on elder siblings and on jobs of older trees.';
+  end if;
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then 4 else 0 end,
+    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
+    resume_at = coalesce(j.resume_at, j.run_at),
+    run_at = 'infinity'
+  where j.id = any (ids);
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    case when u.id = ids[1] and not o.ours and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as ours
+    from unnest(others) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_linked(array(
+    select j.id from job j where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
+comment on function _add_dependencies is 'Lets new jobs wait for others. Private.';

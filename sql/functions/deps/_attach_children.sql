@@ -1,0 +1,50 @@
+-- _attach_children: makes jobs that were just inserted children of a live job, which then waits for them.
+--
+-- Locks:  the parent's row against its removal until the transaction ends, as a foreign key would:
+--         its heartbeats go on, its ack waits. Rows of the jobs, which are new.
+-- Raises: JQ003 no such live job.
+-- Notes:  The parent is marked by the commit (link), at once if this transaction has written it
+--         anyway.
+create or replace function _attach_children(ids bigint[], parent_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent record;
+begin
+  loop
+    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
+      j.linked and j.turn is not null and j.children is null as marked
+    into parent
+    from job j where j.id = _attach_children.parent_id
+    for key share;
+    exit when found;
+    if _lost_or_gone(_attach_children.parent_id) = 'gone' then
+      raise exception 'no such live job to be the parent'
+        using errcode = 'JQ003',
+          detail = format('job %s', _attach_children.parent_id),
+          hint = 'It has ended, or never was. Add children before it does.';
+    end if;
+  end loop;
+  perform _add_lane(parent.lane_id, linked => true);
+  update job j
+  set parent_id = parent.id, tree_id = parent.tree_id
+  where j.id = any (ids);
+  insert into link (job_id, on_id, child, at_commit)
+  select parent.id, u.id, true,
+    case when u.id = ids[1] and not parent.ours and _defer_link_flag(parent.id) then true end
+  from unnest(ids) u (id);
+  if parent.ours and parent.marked is not true then
+    perform _flag_linked(array[parent.id]);
+  end if;
+end
+$$;
+
+comment on function _attach_children is 'Makes new jobs children of a live one. Private.';

@@ -1,0 +1,27 @@
+-- _failed_dependency: a job that this one has waited for in vain, and that keeps it from running; null: none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _failed_dependency(job_id bigint, on_dead text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return (
+    select l.on_id
+    from link l
+    where l.job_id = _failed_dependency.job_id
+      and l.outcome <> 'acked'
+      and coalesce(on_dead, case when l.child then 'run' else 'cancel' end) <> 'run'
+    limit 1);
+end
+$$;
+
+comment on function _failed_dependency is 'A lost job that keeps another one from running. Private.';

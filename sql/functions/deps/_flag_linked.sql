@@ -1,0 +1,55 @@
+-- _flag_linked: marks jobs that have been linked to others, so that whoever ends them sees it, and
+-- claims look more closely at those that now have to wait.
+--
+-- Locks:  the rows, in id order; as _park_dependents and _unpark_dependents.
+-- Raises: 40001 above READ COMMITTED, if one of them was changed since the snapshot.
+-- Notes:  Called at the commit. A job that is gone by then has ended while the transaction was
+--         open: those that wait for it are let go, and what has become of it is taken from the row
+--         that whoever lost it has left (_record_link_outcome).
+--         One that is only waited for is judged with that, and stays in the line of its group.
+create or replace function _flag_linked(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alive constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for no key update);
+  waiting constant bigint[] := array(
+    select u.id
+    from unnest(alive) u (id)
+    where exists (select from link l where l.job_id = u.id offset 0)
+    order by u.id);
+  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
+begin
+  update job j
+  set linked = true,
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, 0)
+      else j.turn end,
+    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+      else coalesce(j.children, 0) end
+  where j.id = any (alive)
+    and (j.linked and _written_by_this_xact(j.xmin)
+      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+        or j.turn is not null and j.children is null)) is not true;
+  if cardinality(gone) > 0 then
+    update link l
+    set (outcome, error) = (
+      select t.outcome, t.error from link t where t.job_id = 0 and t.on_id = l.on_id)
+    where l.on_id = any (gone)
+      and l.on_id > 0
+      and l.job_id <> 0
+      and l.outcome is null
+      and exists (select from link t where t.job_id = 0 and t.on_id = l.on_id offset 0);
+    perform _unpark_dependents(gone);
+  end if;
+  perform _park_dependents(alive);
+end
+$$;
+
+comment on function _flag_linked is 'Marks jobs as linked to others. Private.';

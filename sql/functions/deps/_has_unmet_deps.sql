@@ -1,0 +1,29 @@
+-- _has_unmet_deps: whether a job has to wait for another one, or is not to run because it has lost one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Sees what the caller's statement sees.
+create or replace function _has_unmet_deps(job_id bigint, on_dead text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return exists (
+      select
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) j
+      where l.job_id = _has_unmet_deps.job_id and l.outcome is null)
+    or _failed_dependency(_has_unmet_deps.job_id, on_dead) is not null;
+end
+$$;
+
+comment on function _has_unmet_deps is 'Whether a linked job is not to run yet. Private.';

@@ -1,0 +1,52 @@
+-- _link_new_jobs: gives jobs that were just inserted their parent, and others to wait for.
+--
+-- Locks:  as _attach_children and _add_dependencies.
+-- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job is to move into another's tree.
+-- Notes:  A replaced job keeps its parent, and the jobs that wait for it. What it depended on
+--         itself is said anew.
+create or replace function _link_new_jobs(
+  ids bigint[],
+  parent_id bigint,
+  depends_on bigint[],
+  on_dead text,
+  replaced job default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if replaced.linked then
+    delete from link l where l.job_id = replaced.id;
+  end if;
+  if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
+    raise exception 'a job that is replaced cannot become a child'
+      using errcode = 'JQ004',
+        detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
+        hint = 'Others may wait for it, and it would wait for them. Cancel it first.';
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
+    update job j
+    set linked = replaced.linked,
+      children = case when replaced.linked then 0 end,
+      parent_id = replaced.parent_id,
+      tree_id = replaced.tree_id,
+      on_dead = _link_new_jobs.on_dead
+    where j.id = any (ids);
+  end if;
+  if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    perform _attach_children(ids, _link_new_jobs.parent_id);
+  end if;
+  if cardinality(depends_on) > 0 then
+    perform _add_dependencies(ids, depends_on);
+  end if;
+end
+$$;
+
+comment on function _link_new_jobs is 'Gives new jobs their parent and others to wait for. Private.';

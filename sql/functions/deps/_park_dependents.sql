@@ -1,0 +1,75 @@
+-- _park_dependents: puts jobs out of the way of claims that have to wait for others.
+--
+-- Locks:  their rows, and for each one that it waits for, skipping those that others hold; as
+--         _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  A job may only wait if whoever ends the wait will see it: so the one that it waits for is
+--         locked and marked first, as in _park_group_backlog. Of several it is the youngest, which is likely
+--         to end last: a parent of 10,000 is then judged anew a few times, not 10,000. If all of
+--         them are just being ended, the job stays where it is, for the next claim to judge.
+--         It gives up its place in its group: those that it waits for may be of the same.
+create or replace function _park_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  waiting bigint[];
+  others bigint[];
+  ends loose_end[];
+begin
+  select array_agg(j.id), array_agg(o.id) into waiting, others
+  from (
+    select x.id
+    from job x
+    where x.id = any (ids)
+      and x.linked
+      and x.turn < 3
+      and x.lease_until is null
+      and x.run_at < 'infinity'
+    order by x.id
+    for update skip locked
+  ) j
+  cross join lateral (
+    select x.id
+    from link l
+    join job x on x.id = l.on_id
+    where l.job_id = j.id and l.outcome is null
+    order by l.job_id, -l.on_id
+    limit 1
+    for no key update of x skip locked
+  ) o;
+  if waiting is null then
+    return;
+  end if;
+  -- Anew each time, so that whoever ends one with an older snapshot fails instead of missing us.
+  -- Those that wait for nobody are judged with that, and stay in the line of their group.
+  update job j
+  set linked = true,
+    children = case when not exists (select from link l where l.job_id = j.id offset 0)
+      then coalesce(j.children, 0) else j.children end
+  where j.id = any (others) and (j.linked is null or not _written_by_this_xact(j.xmin));
+  with held as (
+    update job j
+    set turn = 4,
+      waits_for = others[array_position(waiting, j.id)],
+      resume_at = coalesce(j.resume_at, j.run_at),
+      run_at = 'infinity'
+    where j.id = any (waiting)
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as loose
+  )
+  select array_agg(h.loose) filter (where (h.loose).job_id > 0) into ends from held h;
+  if ends is not null then
+    perform _unpark_group_jobs(ends);
+  end if;
+end
+$$;
+
+comment on function _park_dependents is 'Lets jobs wait for others that have not ended. Private.';

@@ -1,0 +1,66 @@
+-- _record_link_outcome: writes down how jobs have ended, for those that wait for them, and lets those go.
+--
+-- Locks:  rows of link; as _unpark_dependents; for lost ones an advisory try-lock, let go at once.
+-- Raises: nothing.
+-- Notes:  Most who have others to wait for rely on one of those that are left: nothing is done
+--         then. ids must ascend; results and errors are found by the place of the id. A producer
+--         who is open may have named a job that is lost now: he finds a row of nobody's then
+--         (_flag_linked). Of one that was acked only a parent need be told: no word is good news.
+--         So an ack does not wait for a producer who is just replacing one that depends on it.
+create or replace function _record_link_outcome(
+  ids bigint[],
+  outcome text,
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  concerned bigint;
+begin
+  with noted as (
+    update link l
+    set outcome = _record_link_outcome.outcome,
+      result = results[width_bucket(l.on_id, ids)],
+      error = left(errors[width_bucket(l.on_id, ids)], 8192)
+    where l.on_id = any (ids) and l.on_id > 0 and (l.child or _record_link_outcome.outcome <> 'acked')
+    returning l.job_id
+  ), concerns as (
+    select n.job_id from noted n
+    union
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
+  )
+  select count(*) into concerned
+  from concerns w
+  cross join lateral (
+    select from job j
+    where j.id = w.job_id
+      and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
+        or j.run_at < 'infinity' and j.lease_until is null)
+    offset 0
+  ) j;
+  if concerned > 0 then
+    perform _unpark_dependents(ids);
+  end if;
+  if _record_link_outcome.outcome <> 'acked'
+    and not (current_setting('transaction_isolation') = 'read committed'
+      and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
+  then
+    insert into link (job_id, on_id, child, outcome, error)
+    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.place], 8192)
+    from unnest(ids) with ordinality u (id, place)
+    on conflict do nothing;
+  end if;
+end
+$$;
+
+comment on function _record_link_outcome is
+  'Writes down how jobs ended, and lets those go that waited. Private.';

@@ -1,0 +1,43 @@
+-- _restore_links: ties redriven jobs to those again that wait for them, and that they wait for.
+--
+-- Locks:  as _attach_children, _flag_linked and _unpark_dependents.
+-- Raises: JQ003 the parent of one of them has ended.
+-- Notes:  One that was held because it had lost one of them waits for it again.
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = 0;
+  update link l
+  set outcome = null, error = null
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
+end
+$$;
+
+comment on function _restore_links is 'Links redriven jobs again. Private.';

@@ -1,0 +1,58 @@
+-- _unpark_dependents: gives jobs back to claims that waited for one of these.
+--
+-- Locks:  their rows, against all but new children of theirs, skipping those that others hold; a
+--         producer's locks in their lanes (_register_producer).
+-- Raises: nothing.
+-- Notes:  In its group a job joins the line now. Claims judge whether there is another one to wait
+--         for. One that was not put aside, because its last ones were just being ended, may run
+--         now, too: so consumers are woken in any case. Whoever ends a job waits for nobody: if
+--         somebody holds a row, that is written down for the next claims (_retry_unparks).
+create or replace function _unpark_dependents(ended bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  waiting constant bigint[] := array(
+    select distinct w.id
+    from unnest(array(
+      select l.job_id from link l where l.on_id = any (ended) and l.on_id > 0)) w (id)
+    where w.id > 0
+    order by w.id);
+  ids constant bigint[] := array(
+    select j.id
+    from job j
+    where j.id = any (waiting) and j.waits_for = any (ended)
+    for no key update skip locked);
+  stamp timestamptz;
+begin
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = null,
+      turn = 2,
+      awaited = j.awaited or j.group_key is not null,
+      waits_for = null,
+      children = null
+    where j.id = any (ids);
+  end if;
+  if cardinality(ids) < cardinality(waiting) then
+    insert into passed_over (queue_id, job_id)
+    select j.lane_id >> 16, j.waits_for
+    from job j
+    where j.id = any (array(select unnest(waiting) except select unnest(ids)))
+      and j.waits_for = any (ended);
+  end if;
+  perform _notify_job_queues(waiting);
+end
+$$;
+
+comment on function _unpark_dependents is 'Gives jobs back to claims that waited for these. Private.';

@@ -1,0 +1,49 @@
+-- _apply_on_dead: cancels or holds jobs that have lost one that they waited for, as their on_dead says.
+--
+-- Locks:  their rows, skipping those that others hold; as _finish_jobs.
+-- Raises: nothing.
+-- Notes:  Decided once all that a job waits for have ended: until then a dead one may be redriven.
+--         One that is held counts as suspended, and names the lost one in waits_for: it goes on
+--         when that comes back to life (_unpark_dependents), or with resume.
+create or replace function _apply_on_dead(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  victim job;
+  lost bigint;
+begin
+  for victim in
+    select j.* from job j
+    where j.id = any (ids) and j.linked and j.turn < 3 and j.lease_until is null
+    order by j.id
+    for update skip locked
+  loop
+    lost := _failed_dependency(victim.id, victim.on_dead);
+    continue when lost is null or _has_unmet_deps(victim.id, 'run');
+    victim.last_error := format('job %s did not succeed', lost);
+    if victim.on_dead = 'hold' then
+      update job j
+      set turn = 0,
+        waits_for = lost,
+        resume_at = coalesce(j.resume_at, j.run_at),
+        run_at = 'infinity',
+        last_error = victim.last_error
+      where j.id = victim.id;
+      perform _unpark_group_jobs(array[
+        _cleanup_item(victim.id, victim.lane_id, null, victim.group_key, victim.awaited)]);
+    else
+      delete from job j where j.id = victim.id;
+      perform _finish_jobs(array[victim], 'cancelled');
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _apply_on_dead is 'Cancels or holds jobs that have lost one. Private.';

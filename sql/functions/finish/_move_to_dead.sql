@@ -1,0 +1,110 @@
+-- _move_to_dead: removes jobs and puts each into one of the given dead letter queues, if its queue has
+-- one of them, else among the dead.
+--
+-- Locks:  the rows, which the caller has locked already; those of their descendants, skipping those
+--         that others hold; as _release_keys_and_slots and _record_link_outcome.
+-- Raises: 54000, 54001 if a payload and its headers do not fit into a letter: jsonb holds 256 MB,
+--         and making one takes more stack than reading the text did.
+-- Notes:  errors are per id; with them, ids must ascend. A null one leaves the last error standing.
+--         Descendants go along, and what is known of them stays for redrive. One that somebody is
+--         just working on may still finish; sweep buries it if it does not (_repair_links).
+create or replace function _move_to_dead(
+  ids bigint[],
+  reason text,
+  errors text[],
+  boxes bigint[]
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  family constant bigint[] := _subtree_ids(ids);
+  gone bigint[];
+  last_words text[];
+  posted bigint[];
+  ends loose_end[];
+begin
+  with removed as (
+    delete from job j where j.id = any (ids)
+    returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
+      select q.dead_letter_queue_id
+      from queue q
+      where q.id = j.lane_id >> 16
+        and q.current
+        and q.dead_letter_queue_id = any (boxes)
+        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+    ) as box, j.group_key is not null and exists (
+      select from queue q where q.id = j.lane_id >> 16 and q.current and q.dead_group = 'block'
+    ) as blocks
+  ), letters as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
+    )
+    select (r.box << 16) + 32768, clock, clock, q.version, case when q.grouped then 0 end,
+      case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
+      jsonb_build_object(
+        'schema', 'pgq_sql.dead-letter.v1',
+        'queue', (select o.name from queue o where o.version = r.settings),
+        'job_id', r.id,
+        'attempt', r.attempt,
+        'payload', r.payload,
+        'headers', r.headers,
+        'group_key', r.group_key,
+        'reason', _move_to_dead.reason,
+        'error', r.error,
+        'dead_at', clock)
+    from removed r
+    cross join lateral (
+      select v.version, v.expires_in, v.keep_done,
+        v.policy not in ('standard', 'short') as grouped
+      from queue v where v.id = r.box and v.current offset 0
+    ) q
+  ), graves as (
+    insert into dead_job (
+      id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
+      expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
+      progress, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
+    )
+    select
+      r.id, r.lane_id >> 16, (r.lane_id & 65535) - 32768, coalesce(r.resume_at, r.run_at),
+      r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
+      r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
+      r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
+      r.error, clock, r.blocks
+    from removed r
+    where r.box is null
+  )
+  select
+    array_agg(r.id order by r.id),
+    array_agg(r.error order by r.id),
+    array_agg(r.id) filter (where r.box is not null and r.linked),
+    array_agg(_cleanup_item(
+        r.id, r.lane_id, r.dedup_key,
+        case when r.box is not null or not r.blocks then r.group_key end, r.awaited))
+      filter (where r.dedup_key is not null or r.awaited)
+  into gone, last_words, posted, ends
+  from removed r;
+  perform _release_keys_and_slots(ends);
+  perform _delete_links(posted);
+  perform _record_link_outcome(gone, 'dead', errors => last_words);
+  if cardinality(family) > cardinality(gone) then
+    perform _dead_letter_jobs(array(
+      select j.id from job j where j.id = any (family) order by j.id for update skip locked
+    ), 'parent died');
+  end if;
+  return coalesce(cardinality(gone), 0)::bigint;
+end
+$$;
+
+comment on function _move_to_dead is
+  'Moves locked jobs to dead_job or into the given dead letter queues; answers how many. Private.';

@@ -1,0 +1,41 @@
+-- _retry_unparks: lets those jobs go that were passed over, for at most n reasons; answers how many.
+--
+-- Locks:  rows of passed_over, skipping those that others hold; as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  If somebody still holds a job, that is written down anew.
+create or replace function _retry_unparks(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+declare
+  ends loose_end[];
+  ended bigint[];
+begin
+  with taken as (
+    delete from passed_over p
+    where p.ctid = any (array(
+      select x.ctid
+      from passed_over x
+      where x.queue_id = _retry_unparks.queue_id
+      limit n
+      for update skip locked))
+    returning p.group_key, p.job_id
+  )
+  select
+    array_agg(row(0, _retry_unparks.queue_id, null, t.group_key, true)::loose_end)
+      filter (where t.group_key is not null),
+    array_agg(t.job_id) filter (where t.job_id is not null)
+  into ends, ended
+  from taken t;
+  if ended is not null then
+    perform _unpark_dependents(ended);
+  end if;
+  return coalesce(cardinality(ended), 0) + case when ends is null then 0 else _unpark_group_jobs(ends) end;
+end
+$$;
+
+comment on function _retry_unparks is
+  'Lets jobs go that were passed over; answers how many. Private.';

@@ -1,0 +1,35 @@
+-- _blocked_in_group: whether a job that was given back has to wait for one before it in its group, which is
+-- not due yet, or for a dead one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _blocked_in_group(given_back job)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    select from job j
+    where (j.lane_id >> 16) = given_back.lane_id >> 16
+      and j.group_key = given_back.group_key
+      and j.turn = 1
+      and j.run_at > _now()
+      and (coalesce(j.resume_at, j.run_at), j.id)
+        < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
+    offset 0
+  ) or exists (
+    select from dead_job d
+    where d.queue_id = given_back.lane_id >> 16 and d.group_key = given_back.group_key and d.blocks
+    offset 0
+  );
+end
+$$;
+
+comment on function _blocked_in_group is
+  'Whether a job that was given back waits for another of its group. Private.';

@@ -1,0 +1,42 @@
+-- _free_slots: how many jobs of a group could begin besides those that run or may run now.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _free_slots(target queue, group_key text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if exists (
+    select from dead_job d
+    where d.queue_id = target.id and d.group_key = _free_slots.group_key and d.blocks)
+  then
+    return 0::bigint;
+  end if;
+  return target.group_limit - (
+    select count(*)
+    from job j
+    where (j.lane_id >> 16) = target.id
+      and j.group_key = _free_slots.group_key
+      and j.turn = 1
+      and j.run_at >= _queue_tail(target.id, clock)
+  ) - (
+    select count(*)
+    from job j
+    where (j.lane_id >> 16) = target.id
+      and j.group_key = _free_slots.group_key
+      and j.turn = 2
+      and j.run_at <= clock
+  );
+end
+$$;
+
+comment on function _free_slots is 'How many more jobs of a group could begin now. Private.';

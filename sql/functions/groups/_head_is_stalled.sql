@@ -1,0 +1,38 @@
+-- _head_is_stalled: whether claims of a queue have begun at the same job of a group for a second: any
+-- other would have been claimed, and there may be more like it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    select
+    from lane l
+    cross join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
+    ) m
+    where l.id between _head_is_stalled.queue_id << 16 and (_head_is_stalled.queue_id << 16) + 65535
+      and exists (
+        select from job j
+        where j.id = m.head_id and j.group_key is not null and j.lease_until is null
+        offset 0)
+      and exists (
+        select from mark k
+        where k.lane_id = l.id
+          and (k.head, k.head_id) = (m.head, m.head_id)
+          and k.made_at < clock - interval '1 second'
+        offset 0));
+end
+$$;
+
+comment on function _head_is_stalled is
+  'Whether a job of a group has been in the way of claims for a second. Private.';

@@ -1,0 +1,85 @@
+-- _unpark_group_jobs: gives jobs back to claims that waited for a place in a group which others had that
+-- have been removed: the next ones of their groups.
+--
+-- Locks:  their rows, skipping those that others hold; a producer's locks in their lanes
+--         (_register_producer).
+-- Raises: nothing.
+-- Notes:  A job waits only while another one is there whose row its claim has locked and marked as
+--         awaited (_park_group_backlog). So whoever removes that one has waited for the claim, and sees here
+--         who waits. Claims go by the order, so it does no harm to let one be looked at too early.
+--         Whoever is let go is marked in its turn: should it be removed before it runs, the next
+--         one follows. The next one of a group that somebody else holds is passed over. Should that
+--         be all there is, its group is written down for the next claims (_retry_unparks).
+--         Expired ones are passed over for good: a sweep buries them.
+--         As many go as have ended, or as there are free places: the limit may have been raised.
+create or replace function _unpark_group_jobs(ends loose_end[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids bigint[];
+  keys text[];
+  places bigint[];
+  ids bigint[];
+  stamp timestamptz;
+begin
+  select array_agg(g.queue_id), array_agg(g.group_key),
+    array_agg(case when q.group_limit = 1 then g.ended
+      else greatest(g.ended, _free_slots(q, g.group_key)) end)
+  into queue_ids, keys, places
+  from (
+    select e.queue_id, e.group_key, count(*) as ended
+    from unnest(ends) e
+    where e.awaited and e.group_key is not null
+    group by e.queue_id, e.group_key
+  ) g
+  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+  ids := array(
+    select x.id
+    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
+    cross join lateral (
+      select j.id
+      from job j
+      where (j.lane_id >> 16) = g.queue_id
+        and j.group_key = g.group_key
+        and j.turn = 3
+        and (j.expires_at is null or j.expires_at > clock)
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit g.places
+      for no key update skip locked
+    ) x
+  );
+  if cardinality(ids) < (select sum(p) from unnest(places) p) then
+    insert into passed_over (queue_id, group_key)
+    select g.queue_id, g.group_key
+    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
+    where g.places > (
+        select count(*) from job j
+        where j.id = any (ids) and j.group_key = g.group_key and (j.lane_id >> 16) = g.queue_id)
+      and exists (
+        select from job j
+        where (j.lane_id >> 16) = g.queue_id
+          and j.group_key = g.group_key
+          and j.turn = 3
+          and j.id <> all (ids)
+        offset 0);
+  end if;
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j set run_at = stamp, turn = 2, awaited = true
+    where j.id = any (ids);
+    perform _notify_job_queues(ids);
+  end if;
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function _unpark_group_jobs is
+  'Gives the next jobs of groups back to claims; answers how many. Private.';

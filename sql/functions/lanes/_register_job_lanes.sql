@@ -1,0 +1,29 @@
+-- _register_job_lanes: announces this transaction in the lanes of jobs that it is about to make claimable
+-- again, and answers a run_at for them.
+--
+-- Locks:  as _register_producer, for each lane.
+-- Raises: nothing.
+create or replace function _register_job_lanes(ids bigint[])
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+begin
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids) order by 1
+  loop
+    perform _register_producer(lane);
+  end loop;
+  return _now();
+end
+$$;
+
+comment on function _register_job_lanes is
+  'Announces a producer in the lanes of the given jobs; answers a run_at for them. Private.';

@@ -1,0 +1,47 @@
+-- _expire_jobs: makes jobs dead that have expired, whatever their queue, at most n, oldest first.
+--
+-- Locks:  their rows, skipping those that others hold; as _dead_letter_jobs.
+-- Raises: nothing.
+-- Notes:  While a snapshot is held, the index keeps all that had a time to expire and was finished
+--         since. So a session goes on from where its last look ended, less three seconds for
+--         producers that are still open, and begins at the bottom once a minute. It remembers that
+--         in a setting: no table is read or written to find out.
+create or replace function _expire_jobs(n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  since timestamptz := to_timestamp(_expiry_cursor(1));
+  bottom_at double precision := _expiry_cursor(2);
+  ids bigint[];
+  last timestamptz;
+begin
+  if whole or not coalesce(bottom_at - date_part('epoch', clock) between 0 and 60, false) then
+    since := '-infinity';
+    bottom_at := date_part('epoch', clock) + 60;
+  end if;
+  select array_agg(x.id), max(x.expires_at) into ids, last
+  from (
+    select j.id, j.expires_at from job j
+    where j.expires_at >= since and j.expires_at <= clock
+    order by j.expires_at
+    limit n
+    for update skip locked
+  ) x;
+  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
+    else coalesce(last, since) end;
+  perform set_config(
+    concat('pgq_sql.expired_', 'queue'::regclass::oid),
+    array[date_part('epoch', since), bottom_at]::text, false);
+  return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
+end
+$$;
+
+comment on function _expire_jobs is 'Makes expired jobs dead; answers how many. Private.';

@@ -1,0 +1,89 @@
+-- _repair_links: ends live descendants of jobs that died lately, lets jobs go that wait for one that
+-- is gone, and removes links that nobody needs; at most n of each kind. Answers how many jobs.
+--
+-- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
+-- Raises: nothing.
+-- Notes:  A child that somebody was just working on when its parent died is left to him, and buried
+--         here if he did not finish it. The rest should not be: a walk over the oldest links, and
+--         over others from anywhere, mends in time what a mistake has left.
+--         What was kept in mind for open producers is needed no more once all of them have ended.
+create or replace function _repair_links(n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  words constant bigint[] := array(
+    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
+  start constant bigint := (
+    select (random() * l.job_id)::bigint
+    from link l where l.job_id > 0 order by l.job_id desc limit 1);
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  if cardinality(words) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = 0 and l.on_id = any (words);
+  end if;
+
+  orphans := array(
+    select j.id
+    from (select distinct q.id from queue q) q
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit n
+    ) d
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    where d.linked
+    limit n);
+  if cardinality(orphans) > 0 then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = 4 and o.id is null)
+  into gone, awaited
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+  perform _delete_links(gone);
+  perform _unpark_dependents(awaited);
+  return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
+end
+$$;
+
+comment on function _repair_links is
+  'Ends children of dead parents, and mends what else is wrong in table link. Private.';

@@ -1,0 +1,59 @@
+-- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
+--
+-- Locks:  as _sweep_lane.
+-- Raises: nothing.
+-- Notes:  Handles at most n jobs in each lane that is due, or with `whole` in every lane.
+create or replace function _sweep_lanes(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  for lane in
+    select l.id
+    from (
+      select distinct i.id from lane i
+      where i.id between _sweep_lanes.queue_id << 16 and (_sweep_lanes.queue_id << 16) + 65535
+    ) l
+    left join lateral (
+      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
+      from mark k where k.lane_id = l.id order by k.seq desc limit 1
+    ) m on true
+    where whole
+      or ((m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour')
+      or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
+    order by l.id desc
+  loop
+    swept := _sweep_lane(lane, n, whole);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+  end loop;
+  if recovered + late > 0 then
+    perform _notify_if_idle(queue_id);
+  end if;
+end
+$$;
+
+comment on function _sweep_lanes is
+  'Sweeps the lanes of a queue; returns counts per kind. Private.';

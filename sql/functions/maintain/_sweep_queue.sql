@@ -1,0 +1,69 @@
+-- _sweep_queue: housekeeping of one queue, bounded: its lanes, its dead jobs past keep_dead, and
+-- expired jobs of any queue.
+--
+-- Locks:  as _sweep_lane and _expire_jobs; dead rows, skipping those that others hold.
+-- Raises: nothing.
+-- Notes:  Claims sweep the lanes that had work since their last sweep, or that have leases which
+--         ran out above their head; at most n jobs in each, n expired ones and n to purge. `whole`
+--         is sweep's form: every lane, from its bottom, and jobs that wait for nobody. Dead jobs
+--         that block their group stay until somebody has looked at it.
+create or replace function _sweep_queue(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out expired bigint,
+  out purged bigint,
+  out stranded bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  target queue;
+begin
+  select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  expired := _expire_jobs(n, whole);
+
+  select * into target
+  from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
+  with removed as (
+    delete from dead_job d
+    where d.id = any (array(
+      select x.id from dead_job x
+      where x.queue_id = _sweep_queue.queue_id
+        and x.dead_at < case when target.keep_dead < interval '2000 years'
+          then clock - target.keep_dead else '-infinity' end
+        and not x.blocks
+      order by x.dead_at
+      limit n
+      for update skip locked
+    ))
+    returning d.id, d.linked
+  )
+  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
+  perform _delete_links(ids);
+  purged := purged + _sweep_keys(queue_id, n, whole);
+
+  if whole and target.current and exists (
+    select from lane l
+    where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered)
+  then
+    perform _defer_group_unparks(target, n);
+  end if;
+  stranded := _retry_unparks(queue_id, n);
+end
+$$;
+
+comment on function _sweep_queue is
+  'Bounded housekeeping of one queue; answers counts per kind. Private.';

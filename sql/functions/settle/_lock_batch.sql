@@ -1,0 +1,29 @@
+-- _lock_batch: locks the jobs of a batch that names some of them twice or is large, before its
+-- items are settled in slices, in input order.
+--
+-- Locks:  the rows whose leases are live, in id order: a stale item waits for nobody.
+-- Raises: nothing.
+create or replace function _lock_batch(job_ids bigint[], tokens bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  batch constant record := _sort_batch(job_ids);
+begin
+  perform
+  from job j
+  where j.id = any (batch.ids)
+    and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+    and j.lease_until > _now()
+  order by j.id
+  for update;
+end
+$$;
+
+comment on function _lock_batch is 'Locks the given jobs in id order. Private.';

@@ -1,0 +1,128 @@
+-- ack_many: ends many jobs as done, each on its own merits, in one statement.
+--
+-- Locks:  the rows, in id order; as _finish_jobs.
+-- Raises: 22023 for arrays with nulls or of unequal length.
+-- Notes:  The delete judges and removes in one step: locking the rows first cost a second WAL
+--         record a job. It follows a row that was extended meanwhile to its newest version.
+--         _sort_batch says why it is `id = any (ids)` and width_bucket; here ids are sorted only
+--         if they do not come so, as they mostly do. One statement locks them all: a second one,
+--         for what the first has missed, would lock out of order and deadlock with heartbeats.
+--         What is left after it is stale, or named twice, and is settled one by one.
+--         Jobs that become history pass through an array: 1 GB together, at most.
+create or replace function ack_many(
+  job_ids bigint[],
+  tokens bigint[],
+  results jsonb[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  ids bigint[] := job_ids;
+  fences bigint[] := tokens;
+  words jsonb[] := results;
+  too_large bigint[] := array[]::bigint[];
+  linking constant text := coalesce(
+    nullif(current_setting(_setting_name('links'), true), ''),
+    nullif(current_setting('pgq_sql.links', true), ''));
+  done bigint[];
+  done_tokens bigint[];
+  ended job[];
+  ends loose_end[];
+  children bigint[];
+  place integer;
+begin
+  if not coalesce(
+    array_dims(ids) = array_dims(fences)
+    and array_ndims(ids) = 1
+    and array_lower(ids, 1) = 1
+    and num_nonnulls(array_position(ids, null), array_position(fences, null), results) = 0,
+    false)
+  then
+    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)]);
+  end if;
+  if results is not null and cardinality(ids) > 1000 then
+    -- As other batches; see _sort_batch.
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(ids) by 1000 loop
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from ack_many(job_ids[i:i + 999], tokens[i:i + 999], results[i:i + 999]) x;
+    end loop;
+    return;
+  end if;
+
+  if ids <> array(select u.id from unnest(ids) u (id) order by u.id) then
+    select array_agg(u.id order by u.id, u.token), array_agg(u.token order by u.id, u.token),
+      array_agg(u.result order by u.id, u.token)
+    into ids, fences, words
+    from unnest(job_ids, tokens, results) u (id, token, result);
+  end if;
+
+  if words is not null then
+    too_large := _oversized_results(ids, words);
+    fences := array(
+      select case when u.id <> all (too_large) then u.token end
+      from unnest(ids, fences) with ordinality u (id, token, place) order by u.place);
+  end if;
+
+  with removed as (
+    delete from job j
+    where j.id = any (ids)
+      and fences[width_bucket(j.id, ids)] = j.token
+      and j.lease_until > _now()
+    returning j.id, j.token, j.parent_id,
+      case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as ended,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+  )
+  select array_agg(r.id), array_agg(r.token), array_agg(r.ended) filter (where (r.ended).id > 0),
+    array_agg(r.loose) filter (where (r.loose).job_id > 0 and (r.ended).id is null),
+    array_agg(r.id) filter (where r.parent_id > 0 and (r.ended).id is null)
+  into done, done_tokens, ended, ends, children
+  from removed r;
+  if num_nonnulls(ends, children, ended) > 0 then
+    if ends is not null then
+      perform _release_keys_and_slots(ends);
+    end if;
+    if children is not null then
+      children := array(select c.id from unnest(children) c (id) order by c.id);
+      perform _record_link_outcome(children, 'acked', case when words is not null then array(
+        select words[width_bucket(c.id, ids)] from unnest(children) c (id) order by c.id) end);
+    end if;
+    if ended is not null then
+      perform _finish_jobs(ended, 'acked', ids, words);
+    end if;
+  end if;
+  if cardinality(done) = cardinality(job_ids) then
+    return query
+    select u.ordinal, u.job_id, 'acked' from unnest(job_ids) with ordinality u(job_id, ordinal);
+    return;
+  end if;
+
+  for i in 1..cardinality(job_ids) loop
+    place := array_position(done, job_ids[i]);
+    if done_tokens[place] = tokens[i] then
+      done_tokens[place] := null;
+      return query select i::bigint, job_ids[i], 'acked';
+    elsif job_ids[i] = any (too_large) then
+      return query select i::bigint, job_ids[i], 'result too large';
+    else
+      return query select i::bigint, job_ids[i], ack(job_ids[i], tokens[i], results[i]);
+    end if;
+  end loop;
+end
+$$;
+
+comment on function ack_many is
+  'Ends many jobs as done. results has one element per job. Answers one row per item in input '
+  'order: (ordinal from 1, job_id, outcome as in ack). A stale item does not touch the others, '
+  'nor one whose result is larger than a payload may be: ''result too large'', not ended. Errors: '
+  '22023.';

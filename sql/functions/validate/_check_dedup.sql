@@ -1,0 +1,60 @@
+-- _check_dedup: refuses dedup options that cannot be, or not together. timed: whether the job has a
+-- delay or run_at.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_dedup(
+  dedup_key text,
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  timed boolean,
+  item bigint default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not octet_length(dedup_key) between 1 and 1000 then
+    raise exception 'dedup_key must have 1 to 1000 bytes'
+      using errcode = '22023',
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
+        hint = 'For a longer one use its hash.';
+  end if;
+  if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
+    return;
+  end if;
+  if dedup_mode not in ('ignore', 'replace', 'debounce') then
+    raise exception 'unknown dedup_mode'
+      using errcode = '22023',
+        detail = format('dedup_mode = "%s"', left(dedup_mode, 200)),
+        hint = 'It is ignore, replace or debounce.';
+  end if;
+  if dedup_key is null then
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
+      using errcode = '22023';
+  end if;
+  perform _check_duration('dedup_for', dedup_for);
+  perform _check_duration('dedup_max_wait', dedup_max_wait);
+  if dedup_mode = 'debounce' and dedup_for is null then
+    raise exception 'debounce needs dedup_for'
+      using errcode = '22023', hint = 'How long it has to be quiet before the job runs.';
+  end if;
+  if dedup_mode = 'debounce' and timed then
+    raise exception 'debounce sets the run time itself'
+      using errcode = '22023',
+        detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
+        hint = 'Leave them out: dedup_for and dedup_max_wait say when it runs.';
+  end if;
+  if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
+    raise exception 'dedup_max_wait is for debounce' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_dedup is
+  'Refuses impossible dedup options (22023), naming the item of a batch; null means not given. '
+  'Private.';
