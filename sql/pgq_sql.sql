@@ -1041,36 +1041,76 @@ comment on column queue_state.dead_last_minute is 'Jobs that died in the last mi
 comment on column queue_state.exact is
   'False if a figure reached the bound: it is a lower limit then.';
 
--- _now: the one clock. Leases, due times and marks compare with nothing else, so tests can replace
--- this function and thereby move time.
+-- _array_bounds: array_dims that tells an empty array from none: '[1:]' against null.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  clock_timestamp, not now(): now() stands still in a long transaction, and a lease counted
---         from it would be short by the transaction's age.
---         In SQL, parsed when it is created: callers inline it, and no search_path can touch it.
-create or replace function _now()
-returns timestamptz
-language sql
-volatile
-return clock_timestamp();
-
-comment on function _now is 'Database clock: the only one that decides anything. Private.';
-
--- _setting_name: returns the name of a session setting that belongs to this installation.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  One session can use several installations in a database, and they must not share a
---         setting. The planner reduces a call with a literal to a constant.
-create or replace function _setting_name(name text)
+create or replace function _array_bounds(items anyarray)
 returns text
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return case when items is not null then coalesce(array_dims(items), '[1:]') end;
+end
+$$;
+
+comment on function _array_bounds is 'Dimensions of an array, ''[1:]'' for an empty one. Private.';
+
+-- _array_select: the elements of an array at some places, in that order; null for a null array. All of them
+-- if places is null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _array_select(elements anyarray, places bigint[])
+returns anyarray
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nulls(elements, places) > 0 then
+    return elements;
+  end if;
+  return array(
+    select elements[p.place] from unnest(places) with ordinality p (place, n) order by p.n);
+end
+$$;
+
+comment on function _array_select is 'Elements of an array at some places. Private.';
+
+-- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cleanup_item(
+  job_id bigint,
+  lane_id bigint,
+  dedup_key text,
+  group_key text,
+  awaited boolean
+)
+returns loose_end
+language sql
+immutable
+return case when dedup_key is not null or awaited
+  then row(job_id, lane_id >> 16, dedup_key, group_key, awaited)::loose_end end;
+
+comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';
+
+-- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _epoch_lock_key()
+returns bigint
 language sql
 stable
-return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+return 'timeline'::regclass::bigint << 31;
 
-comment on function _setting_name is
-  'Returns the name of a session setting that belongs to this installation. Private.';
+comment on function _epoch_lock_key is
+  'Returns the key of the advisory lock that protects a change of the epoch. Private.';
 
 -- _find_queue: the current version of a queue, by name.
 --
@@ -1121,117 +1161,6 @@ comment on function _fixed_interval is
   'The duration in hours, minutes and seconds: a day is 24 hours, a month 30 days, a year 365.25 '
   'days. Private.';
 
--- _array_select: the elements of an array at some places, in that order; null for a null array. All of them
--- if places is null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _array_select(elements anyarray, places bigint[])
-returns anyarray
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if num_nulls(elements, places) > 0 then
-    return elements;
-  end if;
-  return array(
-    select elements[p.place] from unnest(places) with ordinality p (place, n) order by p.n);
-end
-$$;
-
-comment on function _array_select is 'Elements of an array at some places. Private.';
-
--- _fixed_interval_or_inf: as _fixed_interval, for a duration that may be infinite.
---
--- Locks:  none.
--- Raises: nothing; the duration has passed _check_duration.
-create or replace function _fixed_interval_or_inf(duration interval)
-returns interval
-language sql
-immutable
-return case when isfinite(duration) then _fixed_interval(duration) else duration end;
-
-comment on function _fixed_interval_or_inf is '_fixed_interval, but infinity stays. Private.';
-
--- _array_bounds: array_dims that tells an empty array from none: '[1:]' against null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _array_bounds(items anyarray)
-returns text
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  return case when items is not null then coalesce(array_dims(items), '[1:]') end;
-end
-$$;
-
-comment on function _array_bounds is 'Dimensions of an array, ''[1:]'' for an empty one. Private.';
-
--- _wal_timeline: how often this server has taken over from another, or was recovered to a point in
--- time. What it had not received by then, or came after that point, it may number anew.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The server counts its timelines from 1, and names its WAL files by them. 0 also where it
---         does not tell (Aurora).
-create or replace function _wal_timeline()
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  return ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint
-    - 1::bigint;
-exception
-  when feature_not_supported or object_not_in_prerequisite_state or insufficient_privilege then
-    return 0::bigint;
-end
-$$;
-
-comment on function _wal_timeline is
-  'How often this server took over from another, or was recovered. Private.';
-
--- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _epoch_lock_key()
-returns bigint
-language sql
-stable
-return 'timeline'::regclass::bigint << 31;
-
-comment on function _epoch_lock_key is
-  'Returns the key of the advisory lock that protects a change of the epoch. Private.';
-
--- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
---
--- Locks:  none; the caller holds _epoch_lock_key.
--- Raises: nothing.
--- Notes:  A rollback does not undo this.
-create or replace function _start_epoch(step bigint, at_least bigint)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  ids constant regclass := pg_get_serial_sequence('job', 'id')::regclass;
-begin
-  perform setval(ids, nextval(ids) + 1000000);
-  return setval('epoch', greatest(coalesce(pg_sequence_last_value('epoch'), 0) + step, at_least));
-end
-$$;
-
-comment on function _start_epoch is
-  'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';
-
 -- _handle_failover: starts a new epoch if the server's WAL timeline has changed.
 --
 -- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
@@ -1273,106 +1202,6 @@ $$;
 comment on function _handle_failover is
   'Starts a new epoch if the server''s WAL timeline has changed. Private.';
 
--- _written_by_this_xact: whether this transaction has written a row, by its xmin; not if a savepoint stood between.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _written_by_this_xact(xmin xid)
-returns boolean
-language sql
-stable
-return xmin = pg_current_xact_id()::xid;
-
-comment on function _written_by_this_xact is 'Whether this transaction has written a row. Private.';
-
--- _lost_or_gone: what to answer about a job that the caller does not hold.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _lost_or_gone(job_id bigint)
-returns text
-language plpgsql
-stable
-set search_path from current
-set enable_seqscan = off
-set jit = off
-as $$
-begin
-  if exists (select from job j where j.id = _lost_or_gone.job_id) then
-    return 'lost';
-  end if;
-  return 'gone';
-end
-$$;
-
-comment on function _lost_or_gone is '''lost'' if the job lives, else ''gone''. Private.';
-
--- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _cleanup_item(
-  job_id bigint,
-  lane_id bigint,
-  dedup_key text,
-  group_key text,
-  awaited boolean
-)
-returns loose_end
-language sql
-immutable
-return case when dedup_key is not null or awaited
-  then row(job_id, lane_id >> 16, dedup_key, group_key, awaited)::loose_end end;
-
-comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';
-
--- _require_read_committed: refuses a transaction whose snapshot may be older than what it changes.
--- what: which call it is, for the message.
---
--- Locks:  none.
--- Raises: 25001.
-create or replace function _require_read_committed(what text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if current_setting('transaction_isolation') <> 'read committed' then
-    raise exception '% needs a READ COMMITTED transaction', what
-      using errcode = '25001',
-        hint = 'An old snapshot does not show what others have changed meanwhile.';
-  end if;
-end
-$$;
-
-comment on function _require_read_committed is
-  'Refuses (25001) a transaction above READ COMMITTED. Private.';
-
--- _lock_queue_table: lets one transaction at a time change what queues there are and how they are set.
--- linking: the change makes or ends a way for dead letters.
---
--- Locks:  table queue, against other changes, until the transaction ends; not against readers.
--- Raises: 25001 if it is linking and the transaction is not READ COMMITTED.
--- Notes:  Every change takes it first, so that none waits for another with a lock in hand. An old
---         snapshot would not show that another queue has been linked to this one meanwhile: its
---         letters would have nowhere to go, or go round in a circle.
-create or replace function _lock_queue_table(linking boolean default false)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if linking then
-    perform _require_read_committed('to drop a queue or to name a dead_letter_queue');
-  end if;
-  lock table queue in share row exclusive mode;
-end
-$$;
-
-comment on function _lock_queue_table is 'Locks table queue against other changes. Private.';
-
 -- _job_state: what to answer about a job that a control function cannot change.
 --
 -- Locks:  none.
@@ -1409,721 +1238,176 @@ $$;
 comment on function _job_state is
   'running, waiting, suspended, scheduled, ready or, if there is no such live job, gone. Private.';
 
--- _check_options: refuses keys of an options object that nobody would read.
+-- _lock_queue_table: lets one transaction at a time change what queues there are and how they are set.
+-- linking: the change makes or ends a way for dead letters.
 --
--- Locks:  none.
--- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
--- Notes:  `options` is where functions grow without a second signature. No option exists yet, so
---         every key is unknown.
-create or replace function _check_options(options jsonb)
+-- Locks:  table queue, against other changes, until the transaction ends; not against readers.
+-- Raises: 25001 if it is linking and the transaction is not READ COMMITTED.
+-- Notes:  Every change takes it first, so that none waits for another with a lock in hand. An old
+--         snapshot would not show that another queue has been linked to this one meanwhile: its
+--         letters would have nowhere to go, or go round in a circle.
+create or replace function _lock_queue_table(linking boolean default false)
 returns void
 language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  key text;
-begin
-  if options is null or options = '{}' then
-    return;
-  end if;
-  if jsonb_typeof(options) <> 'object' then
-    raise exception 'options must be a JSON object' using errcode = '22023';
-  end if;
-  select k into key from jsonb_object_keys(options) k limit 1;
-  if found then
-    raise exception 'unknown option'
-      using errcode = 'JQ005',
-        detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
-  end if;
-end
-$$;
-
-comment on function _check_options is
-  'Refuses an options object with unknown keys (JQ005). Private.';
-
--- _check_duration: refuses a duration outside 0 to 9,007,199,254,740 ms, the range in which every
--- whole millisecond is exact in a double. Null is accepted: the option was not given.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  Compared twice: PostgreSQL compares with years of 360 days, and _fixed_interval counts 365.25, so
---         that '-1 year 360 days' is 0 for the first and minus five days for the second.
-create or replace function _check_duration(
-  what text,
-  duration interval,
-  forever boolean default false
-)
-returns void
-language plpgsql
-immutable
+volatile
 set search_path from current
 as $$
 begin
-  if duration is null
-    or (duration between '0' and '9007199254740 ms'
-      and date_part('epoch', duration) between 0 and 9007199254.74)
-    or (forever and not isfinite(duration) and duration > '0')
-  then
-    return;
+  if linking then
+    perform _require_read_committed('to drop a queue or to name a dead_letter_queue');
   end if;
-  raise exception '% is out of range', what
-    using errcode = '22023',
-      detail = format('%s = %s', what, duration),
-      hint = 'Durations are 0 to 9007199254740 ms.';
+  lock table queue in share row exclusive mode;
 end
 $$;
 
-comment on function _check_duration is
-  'Refuses a duration outside 0 to 9007199254740 ms (22023); null passes, and infinity where '
-  'asked for. Private.';
+comment on function _lock_queue_table is 'Locks table queue against other changes. Private.';
 
--- _check_lease: refuses a duration that cannot be the length of a lease; null passes.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_lease(what text, duration interval)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  perform _check_duration(what, duration);
-  if date_part('epoch', duration) < 0.001 then
-    raise exception '% must be at least 1 ms', what
-      using errcode = '22023', detail = format('%s = %s', what, duration);
-  end if;
-end
-$$;
-
-comment on function _check_lease is 'Refuses a duration that no lease may have (22023). Private.';
-
--- _check_run_options: refuses values that make no sense for how a job runs; null means not given.
--- The same for a queue's settings and for one job's.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_run_options(
-  max_attempts integer,
-  visibility_timeout interval,
-  expires_in interval,
-  retry_backoff text,
-  retry_factor double precision,
-  retry_delay interval,
-  retry_max_delay interval,
-  retry_jitter numrange
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if max_attempts < 1 then
-    raise exception 'max_attempts must be at least 1'
-      using errcode = '22023', detail = format('max_attempts = %s', max_attempts);
-  end if;
-  perform _check_lease('visibility_timeout', visibility_timeout);
-  perform _check_duration('expires_in', expires_in);
-  perform _check_duration('retry_delay', retry_delay);
-  perform _check_duration('retry_max_delay', retry_max_delay);
-  if retry_backoff not in ('fixed', 'linear', 'exponential') then
-    raise exception 'unknown retry_backoff'
-      using errcode = '22023',
-        detail = format('retry_backoff = "%s"', left(retry_backoff, 200)),
-        hint = 'It is fixed, linear or exponential.';
-  end if;
-  if not retry_factor between 1 and 1000 then
-    raise exception 'retry_factor is out of range'
-      using errcode = '22023',
-        detail = format('retry_factor = %s', retry_factor),
-        hint = 'It is 1 to 1000.';
-  end if;
-  if retry_jitter is not null
-    and not coalesce(lower(retry_jitter) >= 0 and upper(retry_jitter) <= 10, false)
-  then
-    raise exception 'retry_jitter is out of range'
-      using errcode = '22023',
-        detail = format('retry_jitter = %s', retry_jitter),
-        hint = 'It is a range within [0,10], such as [0.8,1.2] or, for none, [1,1].';
-  end if;
-end
-$$;
-
-comment on function _check_run_options is
-  'Refuses nonsensical attempts, durations and retry settings (22023); null means not given. '
-  'Private.';
-
--- _check_queue_name: refuses a name that no queue may have.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_queue_name(queue text)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if queue is null then
-    raise exception 'queue must not be null' using errcode = '22023';
-  end if;
-  if queue collate "C" !~ '^[A-Za-z0-9_.:/-]{1,100}$' then
-    raise exception 'queue name is not valid'
-      using errcode = '22023',
-        detail = format('queue "%s"', left(queue, 200)),
-        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
-  end if;
-  if starts_with(queue collate "C", 'pgq.') then
-    raise exception 'queue name is reserved'
-      using errcode = '22023',
-        detail = format('queue "%s"', queue),
-        hint = 'Names beginning with pgq. are kept for the system.';
-  end if;
-end
-$$;
-
-comment on function _check_queue_name is
-  'Refuses an invalid or reserved queue name (22023). Private.';
-
--- _check_job: refuses what cannot become a job.
---
--- Locks:  none.
--- Raises: JQ007 payload or headers too large; 22023 the rest.
-create or replace function _check_job(
-  target queue,
-  payload jsonb,
-  headers jsonb,
-  priority integer,
-  delay interval,
-  run_at timestamptz
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  size integer;
-begin
-  if payload is null then
-    raise exception 'payload must not be null'
-      using errcode = '22023', hint = 'For a job without one use ''{}'' or ''null''::jsonb.';
-  end if;
-  size := octet_length(payload::text);
-  if size > target.max_payload then
-    raise exception 'payload is too large'
-      using errcode = 'JQ007',
-        detail = format('%s bytes as JSON text, queue "%s" accepts %s', size, target.name,
-          target.max_payload),
-        hint = 'Store it elsewhere and enqueue a reference, or raise the queue''s max_payload.';
-  end if;
-  if headers is not null then
-    if jsonb_typeof(headers) <> 'object' then
-      raise exception 'headers must be a JSON object' using errcode = '22023';
-    end if;
-    size := octet_length(headers::text);
-    if size > target.max_payload then
-      raise exception 'headers are too large'
-        using errcode = 'JQ007',
-          detail = format('%s bytes as JSON text, queue "%s" accepts %s', size, target.name,
-            target.max_payload);
-    end if;
-  end if;
-  if priority not between -32768 and 32767 then
-    raise exception 'priority is out of range'
-      using errcode = '22023',
-        detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
-  end if;
-  if delay is not null then
-    perform _check_duration('delay', delay);
-  end if;
-  if run_at is not null
-    and not (isfinite(run_at) and run_at <= _now() + interval '9007199254740 ms')
-  then
-    raise exception 'run_at is out of range'
-      using errcode = '22023',
-        detail = format('run_at = %s', run_at),
-        hint = 'It is an instant of the next 285 years, or a past one, which means now.';
-  end if;
-end
-$$;
-
-comment on function _check_job is
-  'Refuses a payload, headers, priority, delay or run_at that cannot be (JQ007, 22023). Private.';
-
--- _is_valid_job: whether an item of a batch can become a job; _check_job words what is wrong with it.
+-- _lost_or_gone: what to answer about a job that the caller does not hold.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Null for headers, priority, delay or run_at means not given. delay as in _check_duration.
-create or replace function _is_valid_job(
-  payload jsonb,
-  headers jsonb,
-  priority integer,
-  delay interval,
-  run_at timestamptz,
-  max_payload integer,
-  clock timestamptz
-)
+create or replace function _lost_or_gone(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+begin
+  if exists (select from job j where j.id = _lost_or_gone.job_id) then
+    return 'lost';
+  end if;
+  return 'gone';
+end
+$$;
+
+comment on function _lost_or_gone is '''lost'' if the job lives, else ''gone''. Private.';
+
+-- _now: the one clock. Leases, due times and marks compare with nothing else, so tests can replace
+-- this function and thereby move time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  clock_timestamp, not now(): now() stands still in a long transaction, and a lease counted
+--         from it would be short by the transaction's age.
+--         In SQL, parsed when it is created: callers inline it, and no search_path can touch it.
+create or replace function _now()
+returns timestamptz
+language sql
+volatile
+return clock_timestamp();
+
+comment on function _now is 'Database clock: the only one that decides anything. Private.';
+
+-- _require_read_committed: refuses a transaction whose snapshot may be older than what it changes.
+-- what: which call it is, for the message.
+--
+-- Locks:  none.
+-- Raises: 25001.
+create or replace function _require_read_committed(what text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if current_setting('transaction_isolation') <> 'read committed' then
+    raise exception '% needs a READ COMMITTED transaction', what
+      using errcode = '25001',
+        hint = 'An old snapshot does not show what others have changed meanwhile.';
+  end if;
+end
+$$;
+
+comment on function _require_read_committed is
+  'Refuses (25001) a transaction above READ COMMITTED. Private.';
+
+-- _setting_name: returns the name of a session setting that belongs to this installation.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  One session can use several installations in a database, and they must not share a
+--         setting. The planner reduces a call with a literal to a constant.
+create or replace function _setting_name(name text)
+returns text
+language sql
+stable
+return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+
+comment on function _setting_name is
+  'Returns the name of a session setting that belongs to this installation. Private.';
+
+-- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
+--
+-- Locks:  none; the caller holds _epoch_lock_key.
+-- Raises: nothing.
+-- Notes:  A rollback does not undo this.
+create or replace function _start_epoch(step bigint, at_least bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids constant regclass := pg_get_serial_sequence('job', 'id')::regclass;
+begin
+  perform setval(ids, nextval(ids) + 1000000);
+  return setval('epoch', greatest(coalesce(pg_sequence_last_value('epoch'), 0) + step, at_least));
+end
+$$;
+
+comment on function _start_epoch is
+  'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';
+
+-- _wal_timeline: how often this server has taken over from another, or was recovered to a point in
+-- time. What it had not received by then, or came after that point, it may number anew.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The server counts its timelines from 1, and names its WAL files by them. 0 also where it
+--         does not tell (Aurora).
+create or replace function _wal_timeline()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::bigint
+    - 1::bigint;
+exception
+  when feature_not_supported or object_not_in_prerequisite_state or insufficient_privilege then
+    return 0::bigint;
+end
+$$;
+
+comment on function _wal_timeline is
+  'How often this server took over from another, or was recovered. Private.';
+
+-- _written_by_this_xact: whether this transaction has written a row, by its xmin; not if a savepoint stood between.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _written_by_this_xact(xmin xid)
 returns boolean
 language sql
 stable
-return coalesce(octet_length(payload::text) <= max_payload, false)
-  and (headers is null
-    or jsonb_typeof(headers) = 'object' and octet_length(headers::text) <= max_payload)
-  and (priority is null or priority between -32768 and 32767)
-  and (delay is null
-    or delay between '0' and '9007199254740 ms'
-      and date_part('epoch', delay) between 0 and 9007199254.74)
-  and (run_at is null
-    or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
+return xmin = pg_current_xact_id()::xid;
 
-comment on function _is_valid_job is
-  'Whether these can become a job of a queue with that max_payload. Private.';
+comment on function _written_by_this_xact is 'Whether this transaction has written a row. Private.';
 
--- _check_jobs: refuses a batch of which some item cannot become a job.
+-- _fixed_interval_or_inf: as _fixed_interval, for a duration that may be infinite.
 --
 -- Locks:  none.
--- Raises: JQ007, 22023; DETAIL names the first such item.
-create or replace function _check_jobs(
-  target queue,
-  payloads jsonb[],
-  headers jsonb[],
-  priorities integer[],
-  delays interval[],
-  run_ats timestamptz[]
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  suspect record;
-  detail text;
-  hint text;
-begin
-  select * into suspect
-  from unnest(payloads, headers, priorities, delays, run_ats)
-    with ordinality u (payload, headers, priority, delay, run_at, ordinal)
-  where not _is_valid_job(
-    u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, _now())
-  order by u.ordinal
-  limit 1;
-  if not found then
-    return;
-  end if;
-  begin
-    perform _check_job(target, suspect.payload, suspect.headers, coalesce(suspect.priority, 0),
-      suspect.delay, suspect.run_at);
-  exception when others then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
-        detail = concat_ws(': ', format('item %s', suspect.ordinal), nullif(detail, ''));
-  end;
-end
-$$;
-
-comment on function _check_jobs is
-  'Raises what _check_job raises for the first item that cannot be a job, naming it. Private.';
-
--- _check_enqueue_arrays: refuses arrays that do not describe one item per place.
---
--- Locks:  none.
--- Raises: 22023 for null payloads, several dimensions, unequal lengths, and arrays that do not
---         count from 1: the places of an item would not agree.
-create or replace function _check_enqueue_arrays(payloads jsonb[], others text[])
-returns void
-language plpgsql
+-- Raises: nothing; the duration has passed _check_duration.
+create or replace function _fixed_interval_or_inf(duration interval)
+returns interval
+language sql
 immutable
-set search_path from current
-as $$
-declare
-  expected constant text := format('[1:%s]', nullif(cardinality(payloads), 0));
-begin
-  if payloads is null then
-    raise exception 'payloads must not be null' using errcode = '22023';
-  end if;
-  if _array_bounds(payloads) <> expected or expected <> any (others) then
-    raise exception 'arrays must have one element per payload, counted from 1'
-      using errcode = '22023',
-        detail = format('payloads%s', array_dims(payloads)),
-        hint = 'A slice such as delays[:] counts from 1.';
-  end if;
-end
-$$;
+return case when isfinite(duration) then _fixed_interval(duration) else duration end;
 
-comment on function _check_enqueue_arrays is
-  'Refuses payloads that are null or not counted from 1 and arrays of other lengths (22023); '
-  '`others` are their _array_bounds, null for those not given. Private.';
-
--- _check_settle_arrays: refuses arrays that do not describe one item per place.
---
--- Locks:  none.
--- Raises: 22023 for null arrays, null ids or tokens, several dimensions, unequal lengths, and
---         arrays that do not count from 1: the places of an item would not agree.
-create or replace function _check_settle_arrays(
-  job_ids bigint[],
-  tokens bigint[],
-  others text[] default '{}'
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  expected constant text := format('[1:%s]', nullif(cardinality(job_ids), 0));
-begin
-  if job_ids is null or tokens is null then
-    raise exception 'job_ids and tokens must not be null' using errcode = '22023';
-  end if;
-  if _array_bounds(job_ids) <> expected or _array_bounds(tokens) <> expected or expected <> any (others)
-  then
-    raise exception 'arrays must have one element per job, counted from 1'
-      using errcode = '22023',
-        detail = format('job_ids%s, tokens%s', array_dims(job_ids), array_dims(tokens)),
-        hint = 'A slice such as tokens[:] counts from 1.';
-  end if;
-  if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
-    raise exception 'job_ids and tokens must not hold nulls' using errcode = '22023';
-  end if;
-end
-$$;
-
-comment on function _check_settle_arrays is
-  'Refuses item arrays with nulls, of unequal length or not counted from 1 (22023); `others` are '
-  'the _array_bounds of further arrays, null for those not given. Private.';
-
--- _check_limits: refuses a policy, limits and group settings that make no sense; null means not
--- given.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_limits(
-  policy text,
-  max_running integer,
-  rate_limit integer,
-  rate_interval interval,
-  group_limit integer,
-  dead_group text
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  name text;
-  value integer;
-begin
-  select l.name, l.value into name, value
-  from (
-    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
-  ) l (name, value)
-  where l.value not between 1 and 10000;
-  if found then
-    raise exception '% is out of range', name
-      using errcode = '22023',
-        detail = format('%s = %s', name, value),
-        hint = 'It is 1 to 10000. For none use reset of alter_queue, to stop a queue pause_queue.';
-  end if;
-  perform _check_duration('rate_interval', rate_interval);
-  if rate_interval < interval '1 ms' then
-    raise exception 'rate_interval is out of range'
-      using errcode = '22023',
-        detail = format('rate_interval = %s', rate_interval),
-        hint = 'It is 1 ms or more.';
-  end if;
-  if policy not in ('standard', 'short', 'singleton', 'stately', 'exclusive') then
-    raise exception 'unknown policy'
-      using errcode = '22023',
-        detail = format('policy = "%s"', left(policy, 200)),
-        hint = 'It is standard, short, singleton, stately or exclusive.';
-  end if;
-  if dead_group not in ('skip', 'block') then
-    raise exception 'unknown dead_group'
-      using errcode = '22023',
-        detail = format('dead_group = "%s"', left(dead_group, 200)),
-        hint = 'It is skip or block.';
-  end if;
-end
-$$;
-
-comment on function _check_limits is
-  'Refuses a nonsensical policy, limits and group settings (22023); null means not given. Private.';
-
--- _check_dedup: refuses dedup options that cannot be, or not together. timed: whether the job has a
--- delay or run_at.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_dedup(
-  dedup_key text,
-  dedup_mode text,
-  dedup_for interval,
-  dedup_max_wait interval,
-  timed boolean,
-  item bigint default null
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if not octet_length(dedup_key) between 1 and 1000 then
-    raise exception 'dedup_key must have 1 to 1000 bytes'
-      using errcode = '22023',
-        detail = concat_ws(
-          ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'For a longer one use its hash.';
-  end if;
-  if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
-    return;
-  end if;
-  if dedup_mode not in ('ignore', 'replace', 'debounce') then
-    raise exception 'unknown dedup_mode'
-      using errcode = '22023',
-        detail = format('dedup_mode = "%s"', left(dedup_mode, 200)),
-        hint = 'It is ignore, replace or debounce.';
-  end if;
-  if dedup_key is null then
-    raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
-      using errcode = '22023';
-  end if;
-  perform _check_duration('dedup_for', dedup_for);
-  perform _check_duration('dedup_max_wait', dedup_max_wait);
-  if dedup_mode = 'debounce' and dedup_for is null then
-    raise exception 'debounce needs dedup_for'
-      using errcode = '22023', hint = 'How long it has to be quiet before the job runs.';
-  end if;
-  if dedup_mode = 'debounce' and timed then
-    raise exception 'debounce sets the run time itself'
-      using errcode = '22023',
-        detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
-        hint = 'Leave them out: dedup_for and dedup_max_wait say when it runs.';
-  end if;
-  if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
-    raise exception 'dedup_max_wait is for debounce' using errcode = '22023';
-  end if;
-end
-$$;
-
-comment on function _check_dedup is
-  'Refuses impossible dedup options (22023), naming the item of a batch; null means not given. '
-  'Private.';
-
--- _check_group: refuses a group key that cannot be; null means not given.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_group(group_key text, item bigint default null)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if not octet_length(group_key) between 1 and 1000 then
-    raise exception 'group_key must have 1 to 1000 bytes'
-      using errcode = '22023',
-        detail = concat_ws(
-          ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'For a longer one use its hash.';
-  end if;
-end
-$$;
-
-comment on function _check_group is
-  'Refuses an impossible group_key (22023), naming the item of a batch; null passes. Private.';
-
--- _check_batch_keys: _check_dedup and _check_group for a batch, whose options hold for all its items.
---
--- Locks:  none.
--- Raises: 22023; DETAIL names the item.
--- Notes:  A batch with keys may have items without: their mode is checked all the same.
-create or replace function _check_batch_keys(
-  dedup_keys text[],
-  dedup_mode text,
-  dedup_for interval,
-  dedup_max_wait interval,
-  delays interval[],
-  run_ats timestamptz[],
-  group_keys text[]
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  perform _check_dedup(
-    case when dedup_keys is not null then coalesce(u.key, '-') end, dedup_mode, dedup_for,
-    dedup_max_wait, num_nonnulls(delays[u.ordinal], run_ats[u.ordinal]) > 0, u.ordinal)
-  from unnest(coalesce(dedup_keys, '{null}')) with ordinality u (key, ordinal);
-  perform _check_group(u.key, u.ordinal)
-  from unnest(group_keys) with ordinality u (key, ordinal);
-end
-$$;
-
-comment on function _check_batch_keys is
-  'Refuses impossible dedup and group keys of a batch (22023). Private.';
-
--- _check_links: refuses what cannot say for whom a job is to wait; null means not given.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_links(depends_on bigint[], on_dead text)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if exists (select from unnest(depends_on) u (id) where u.id is null) then
-    raise exception 'depends_on must not hold nulls' using errcode = '22023';
-  end if;
-  if cardinality(depends_on) > 1000 then
-    raise exception 'depends_on names too many jobs'
-      using errcode = '22023',
-        detail = format('%s of them, at most 1000', cardinality(depends_on)),
-        hint = 'Make them children of one job, and depend on that.';
-  end if;
-  if on_dead not in ('run', 'cancel', 'hold') then
-    raise exception 'unknown on_dead'
-      using errcode = '22023',
-        detail = format('on_dead = "%s"', left(on_dead, 200)),
-        hint = 'It is run, cancel or hold.';
-  end if;
-end
-$$;
-
-comment on function _check_links is
-  'Refuses an impossible depends_on or on_dead (22023); null passes. Private.';
-
--- _check_node: refuses a node of a tree that is no job's description.
---
--- Locks:  none.
--- Raises: 22023; JQ005 unknown key.
-create or replace function _check_node(node jsonb, depth integer, max_depth integer)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  key text;
-begin
-  if jsonb_typeof(node) is distinct from 'object' then
-    raise exception 'a job must be a JSON object' using errcode = '22023';
-  end if;
-  if jsonb_typeof(node -> 'children') <> 'array' then
-    raise exception 'children must be a JSON array' using errcode = '22023';
-  end if;
-  if depth > max_depth then
-    raise exception 'the tree is too deep'
-      using errcode = '22023',
-        hint = format('It may have %s levels below its root: see max_depth.', max_depth);
-  end if;
-  select k into key
-  from jsonb_object_keys(node) k
-  where k <> all ('{
-    queue,payload,priority,delay,run_at,max_attempts,visibility_timeout,expires_in,retry_backoff,
-    retry_factor,retry_delay,retry_max_delay,retry_jitter,group_key,dedup_key,dedup_mode,dedup_for,
-    dedup_max_wait,depends_on,on_dead,headers,children}')
-    and (k <> 'parent_id' or depth > 0)
-  limit 1;
-  if found then
-    raise exception 'unknown option'
-      using errcode = 'JQ005',
-        detail = format('option "%s"', left(key, 200)),
-        hint = 'A job takes what enqueue takes, and children; only the root a parent_id.';
-  end if;
-end
-$$;
-
-comment on function _check_node is 'Refuses what describes no job of a tree. Private.';
-
--- _check_dead_letter: refuses a dead letter that cannot become a job of its queue of origin again.
---
--- Locks:  none.
--- Raises: JQ001 the queue is gone; JQ007 it takes smaller payloads now; 22023 headers that are no
---         object. DETAIL names the letter.
-create or replace function _check_dead_letter(
-  letter_id bigint,
-  queue text,
-  payload jsonb,
-  headers jsonb
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  detail text;
-  hint text;
-begin
-  -- Only a bad one pays for the subtransaction.
-  if exists (
-    select
-    from queue q
-    where q.name = _check_dead_letter.queue collate "C"
-      and q.current
-      and _is_valid_job(payload, headers, 0, null, null, q.max_payload, _now()))
-  then
-    return;
-  end if;
-  begin
-    perform _check_job(_find_queue(queue), payload, headers, 0, null, null);
-  exception when others then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
-        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
-  end;
-end
-$$;
-
-comment on function _check_dead_letter is
-  'Refuses a dead letter that cannot be replayed (JQ001, JQ007, 22023), naming it. Private.';
-
--- _check_filter: refuses a queue or state that no job can have; null passes.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  A dropped queue still has dead and done jobs, so its name passes.
-create or replace function _check_filter(queue text, state text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if queue is not null and not exists (
-    select from queue q where q.name = _check_filter.queue collate "C")
-  then
-    perform _find_queue(queue);
-  end if;
-  if state not in (
-    'ready', 'scheduled', 'waiting', 'suspended', 'running', 'dead', 'done', 'cancelled')
-  then
-    raise exception 'no such state'
-      using errcode = '22023',
-        detail = format('state = "%s"', left(state, 200)),
-        hint = 'It is ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-  end if;
-end
-$$;
-
-comment on function _check_filter is
-  'Refuses a queue name that was never used (JQ001) and an unknown state (22023). Private.';
+comment on function _fixed_interval_or_inf is '_fixed_interval, but infinity stays. Private.';
 
 -- _capabilities: who may call what: the one place that says so.
 --
@@ -2218,31 +1502,37 @@ $$;
 comment on function _capabilities is
   'Which capability may use which function or view, one row each: the access matrix. Private.';
 
--- _role_capabilities: returns the rows of access_grant whose role still exists.
+-- _check_batch_keys: _check_dedup and _check_group for a batch, whose options hold for all its items.
 --
 -- Locks:  none.
--- Raises: nothing.
--- Notes:  After a restore only the name is known, and another role may have taken it. If the
---         privileges were restored too, the role must hold one: schema_version is part of every
---         capability.
-create or replace function _role_capabilities()
-returns table (grantee oid, capability text)
-language sql
-stable
+-- Raises: 22023; DETAIL names the item.
+-- Notes:  A batch with keys may have items without: their mode is checked all the same.
+create or replace function _check_batch_keys(
+  dedup_keys text[],
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  delays interval[],
+  run_ats timestamptz[],
+  group_keys text[]
+)
+returns void
+language plpgsql
+immutable
 set search_path from current
 as $$
-  select r.oid, a.capability
-  from access_grant a
-  join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
-  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
-    else has_function_privilege(r.oid, p.oid, 'execute')
-      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
-    end
+begin
+  perform _check_dedup(
+    case when dedup_keys is not null then coalesce(u.key, '-') end, dedup_mode, dedup_for,
+    dedup_max_wait, num_nonnulls(delays[u.ordinal], run_ats[u.ordinal]) > 0, u.ordinal)
+  from unnest(coalesce(dedup_keys, '{null}')) with ordinality u (key, ordinal);
+  perform _check_group(u.key, u.ordinal)
+  from unnest(group_keys) with ordinality u (key, ordinal);
+end
 $$;
 
-comment on function _role_capabilities is
-  'Returns the rows of access_grant whose role still exists. Private.';
+comment on function _check_batch_keys is
+  'Refuses impossible dedup and group keys of a batch (22023). Private.';
 
 -- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
@@ -2283,6 +1573,716 @@ $$;
 comment on function _check_caller is
   'Rejects a caller that can execute a function only because it is open to PUBLIC. Private.';
 
+-- _check_dead_letter: refuses a dead letter that cannot become a job of its queue of origin again.
+--
+-- Locks:  none.
+-- Raises: JQ001 the queue is gone; JQ007 it takes smaller payloads now; 22023 headers that are no
+--         object. DETAIL names the letter.
+create or replace function _check_dead_letter(
+  letter_id bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  detail text;
+  hint text;
+begin
+  -- Only a bad one pays for the subtransaction.
+  if exists (
+    select
+    from queue q
+    where q.name = _check_dead_letter.queue collate "C"
+      and q.current
+      and _is_valid_job(payload, headers, 0, null, null, q.max_payload, _now()))
+  then
+    return;
+  end if;
+  begin
+    perform _check_job(_find_queue(queue), payload, headers, 0, null, null);
+  exception when others then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  end;
+end
+$$;
+
+comment on function _check_dead_letter is
+  'Refuses a dead letter that cannot be replayed (JQ001, JQ007, 22023), naming it. Private.';
+
+-- _check_dedup: refuses dedup options that cannot be, or not together. timed: whether the job has a
+-- delay or run_at.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_dedup(
+  dedup_key text,
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  timed boolean,
+  item bigint default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not octet_length(dedup_key) between 1 and 1000 then
+    raise exception 'dedup_key must have 1 to 1000 bytes'
+      using errcode = '22023',
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
+        hint = 'For a longer one use its hash.';
+  end if;
+  if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
+    return;
+  end if;
+  if dedup_mode not in ('ignore', 'replace', 'debounce') then
+    raise exception 'unknown dedup_mode'
+      using errcode = '22023',
+        detail = format('dedup_mode = "%s"', left(dedup_mode, 200)),
+        hint = 'It is ignore, replace or debounce.';
+  end if;
+  if dedup_key is null then
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
+      using errcode = '22023';
+  end if;
+  perform _check_duration('dedup_for', dedup_for);
+  perform _check_duration('dedup_max_wait', dedup_max_wait);
+  if dedup_mode = 'debounce' and dedup_for is null then
+    raise exception 'debounce needs dedup_for'
+      using errcode = '22023', hint = 'How long it has to be quiet before the job runs.';
+  end if;
+  if dedup_mode = 'debounce' and timed then
+    raise exception 'debounce sets the run time itself'
+      using errcode = '22023',
+        detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
+        hint = 'Leave them out: dedup_for and dedup_max_wait say when it runs.';
+  end if;
+  if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
+    raise exception 'dedup_max_wait is for debounce' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_dedup is
+  'Refuses impossible dedup options (22023), naming the item of a batch; null means not given. '
+  'Private.';
+
+-- _check_duration: refuses a duration outside 0 to 9,007,199,254,740 ms, the range in which every
+-- whole millisecond is exact in a double. Null is accepted: the option was not given.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  Compared twice: PostgreSQL compares with years of 360 days, and _fixed_interval counts 365.25, so
+--         that '-1 year 360 days' is 0 for the first and minus five days for the second.
+create or replace function _check_duration(
+  what text,
+  duration interval,
+  forever boolean default false
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if duration is null
+    or (duration between '0' and '9007199254740 ms'
+      and date_part('epoch', duration) between 0 and 9007199254.74)
+    or (forever and not isfinite(duration) and duration > '0')
+  then
+    return;
+  end if;
+  raise exception '% is out of range', what
+    using errcode = '22023',
+      detail = format('%s = %s', what, duration),
+      hint = 'Durations are 0 to 9007199254740 ms.';
+end
+$$;
+
+comment on function _check_duration is
+  'Refuses a duration outside 0 to 9007199254740 ms (22023); null passes, and infinity where '
+  'asked for. Private.';
+
+-- _check_enqueue_arrays: refuses arrays that do not describe one item per place.
+--
+-- Locks:  none.
+-- Raises: 22023 for null payloads, several dimensions, unequal lengths, and arrays that do not
+--         count from 1: the places of an item would not agree.
+create or replace function _check_enqueue_arrays(payloads jsonb[], others text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  expected constant text := format('[1:%s]', nullif(cardinality(payloads), 0));
+begin
+  if payloads is null then
+    raise exception 'payloads must not be null' using errcode = '22023';
+  end if;
+  if _array_bounds(payloads) <> expected or expected <> any (others) then
+    raise exception 'arrays must have one element per payload, counted from 1'
+      using errcode = '22023',
+        detail = format('payloads%s', array_dims(payloads)),
+        hint = 'A slice such as delays[:] counts from 1.';
+  end if;
+end
+$$;
+
+comment on function _check_enqueue_arrays is
+  'Refuses payloads that are null or not counted from 1 and arrays of other lengths (22023); '
+  '`others` are their _array_bounds, null for those not given. Private.';
+
+-- _check_filter: refuses a queue or state that no job can have; null passes.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 unknown state.
+-- Notes:  A dropped queue still has dead and done jobs, so its name passes.
+create or replace function _check_filter(queue text, state text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if queue is not null and not exists (
+    select from queue q where q.name = _check_filter.queue collate "C")
+  then
+    perform _find_queue(queue);
+  end if;
+  if state not in (
+    'ready', 'scheduled', 'waiting', 'suspended', 'running', 'dead', 'done', 'cancelled')
+  then
+    raise exception 'no such state'
+      using errcode = '22023',
+        detail = format('state = "%s"', left(state, 200)),
+        hint = 'It is ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
+  end if;
+end
+$$;
+
+comment on function _check_filter is
+  'Refuses a queue name that was never used (JQ001) and an unknown state (22023). Private.';
+
+-- _check_group: refuses a group key that cannot be; null means not given.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_group(group_key text, item bigint default null)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not octet_length(group_key) between 1 and 1000 then
+    raise exception 'group_key must have 1 to 1000 bytes'
+      using errcode = '22023',
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
+        hint = 'For a longer one use its hash.';
+  end if;
+end
+$$;
+
+comment on function _check_group is
+  'Refuses an impossible group_key (22023), naming the item of a batch; null passes. Private.';
+
+-- _check_job: refuses what cannot become a job.
+--
+-- Locks:  none.
+-- Raises: JQ007 payload or headers too large; 22023 the rest.
+create or replace function _check_job(
+  target queue,
+  payload jsonb,
+  headers jsonb,
+  priority integer,
+  delay interval,
+  run_at timestamptz
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  size integer;
+begin
+  if payload is null then
+    raise exception 'payload must not be null'
+      using errcode = '22023', hint = 'For a job without one use ''{}'' or ''null''::jsonb.';
+  end if;
+  size := octet_length(payload::text);
+  if size > target.max_payload then
+    raise exception 'payload is too large'
+      using errcode = 'JQ007',
+        detail = format('%s bytes as JSON text, queue "%s" accepts %s', size, target.name,
+          target.max_payload),
+        hint = 'Store it elsewhere and enqueue a reference, or raise the queue''s max_payload.';
+  end if;
+  if headers is not null then
+    if jsonb_typeof(headers) <> 'object' then
+      raise exception 'headers must be a JSON object' using errcode = '22023';
+    end if;
+    size := octet_length(headers::text);
+    if size > target.max_payload then
+      raise exception 'headers are too large'
+        using errcode = 'JQ007',
+          detail = format('%s bytes as JSON text, queue "%s" accepts %s', size, target.name,
+            target.max_payload);
+    end if;
+  end if;
+  if priority not between -32768 and 32767 then
+    raise exception 'priority is out of range'
+      using errcode = '22023',
+        detail = format('priority = %s', priority),
+        hint = 'It is -32768 to 32767; higher runs first.';
+  end if;
+  if delay is not null then
+    perform _check_duration('delay', delay);
+  end if;
+  if run_at is not null
+    and not (isfinite(run_at) and run_at <= _now() + interval '9007199254740 ms')
+  then
+    raise exception 'run_at is out of range'
+      using errcode = '22023',
+        detail = format('run_at = %s', run_at),
+        hint = 'It is an instant of the next 285 years, or a past one, which means now.';
+  end if;
+end
+$$;
+
+comment on function _check_job is
+  'Refuses a payload, headers, priority, delay or run_at that cannot be (JQ007, 22023). Private.';
+
+-- _check_jobs: refuses a batch of which some item cannot become a job.
+--
+-- Locks:  none.
+-- Raises: JQ007, 22023; DETAIL names the first such item.
+create or replace function _check_jobs(
+  target queue,
+  payloads jsonb[],
+  headers jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[]
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  suspect record;
+  detail text;
+  hint text;
+begin
+  select * into suspect
+  from unnest(payloads, headers, priorities, delays, run_ats)
+    with ordinality u (payload, headers, priority, delay, run_at, ordinal)
+  where not _is_valid_job(
+    u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, _now())
+  order by u.ordinal
+  limit 1;
+  if not found then
+    return;
+  end if;
+  begin
+    perform _check_job(target, suspect.payload, suspect.headers, coalesce(suspect.priority, 0),
+      suspect.delay, suspect.run_at);
+  exception when others then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('item %s', suspect.ordinal), nullif(detail, ''));
+  end;
+end
+$$;
+
+comment on function _check_jobs is
+  'Raises what _check_job raises for the first item that cannot be a job, naming it. Private.';
+
+-- _check_lease: refuses a duration that cannot be the length of a lease; null passes.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_lease(what text, duration interval)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  perform _check_duration(what, duration);
+  if date_part('epoch', duration) < 0.001 then
+    raise exception '% must be at least 1 ms', what
+      using errcode = '22023', detail = format('%s = %s', what, duration);
+  end if;
+end
+$$;
+
+comment on function _check_lease is 'Refuses a duration that no lease may have (22023). Private.';
+
+-- _check_limits: refuses a policy, limits and group settings that make no sense; null means not
+-- given.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_limits(
+  policy text,
+  max_running integer,
+  rate_limit integer,
+  rate_interval interval,
+  group_limit integer,
+  dead_group text
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  name text;
+  value integer;
+begin
+  select l.name, l.value into name, value
+  from (
+    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
+  ) l (name, value)
+  where l.value not between 1 and 10000;
+  if found then
+    raise exception '% is out of range', name
+      using errcode = '22023',
+        detail = format('%s = %s', name, value),
+        hint = 'It is 1 to 10000. For none use reset of alter_queue, to stop a queue pause_queue.';
+  end if;
+  perform _check_duration('rate_interval', rate_interval);
+  if rate_interval < interval '1 ms' then
+    raise exception 'rate_interval is out of range'
+      using errcode = '22023',
+        detail = format('rate_interval = %s', rate_interval),
+        hint = 'It is 1 ms or more.';
+  end if;
+  if policy not in ('standard', 'short', 'singleton', 'stately', 'exclusive') then
+    raise exception 'unknown policy'
+      using errcode = '22023',
+        detail = format('policy = "%s"', left(policy, 200)),
+        hint = 'It is standard, short, singleton, stately or exclusive.';
+  end if;
+  if dead_group not in ('skip', 'block') then
+    raise exception 'unknown dead_group'
+      using errcode = '22023',
+        detail = format('dead_group = "%s"', left(dead_group, 200)),
+        hint = 'It is skip or block.';
+  end if;
+end
+$$;
+
+comment on function _check_limits is
+  'Refuses a nonsensical policy, limits and group settings (22023); null means not given. Private.';
+
+-- _check_links: refuses what cannot say for whom a job is to wait; null means not given.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_links(depends_on bigint[], on_dead text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if exists (select from unnest(depends_on) u (id) where u.id is null) then
+    raise exception 'depends_on must not hold nulls' using errcode = '22023';
+  end if;
+  if cardinality(depends_on) > 1000 then
+    raise exception 'depends_on names too many jobs'
+      using errcode = '22023',
+        detail = format('%s of them, at most 1000', cardinality(depends_on)),
+        hint = 'Make them children of one job, and depend on that.';
+  end if;
+  if on_dead not in ('run', 'cancel', 'hold') then
+    raise exception 'unknown on_dead'
+      using errcode = '22023',
+        detail = format('on_dead = "%s"', left(on_dead, 200)),
+        hint = 'It is run, cancel or hold.';
+  end if;
+end
+$$;
+
+comment on function _check_links is
+  'Refuses an impossible depends_on or on_dead (22023); null passes. Private.';
+
+-- _check_node: refuses a node of a tree that is no job's description.
+--
+-- Locks:  none.
+-- Raises: 22023; JQ005 unknown key.
+create or replace function _check_node(node jsonb, depth integer, max_depth integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if jsonb_typeof(node) is distinct from 'object' then
+    raise exception 'a job must be a JSON object' using errcode = '22023';
+  end if;
+  if jsonb_typeof(node -> 'children') <> 'array' then
+    raise exception 'children must be a JSON array' using errcode = '22023';
+  end if;
+  if depth > max_depth then
+    raise exception 'the tree is too deep'
+      using errcode = '22023',
+        hint = format('It may have %s levels below its root: see max_depth.', max_depth);
+  end if;
+  select k into key
+  from jsonb_object_keys(node) k
+  where k <> all ('{
+    queue,payload,priority,delay,run_at,max_attempts,visibility_timeout,expires_in,retry_backoff,
+    retry_factor,retry_delay,retry_max_delay,retry_jitter,group_key,dedup_key,dedup_mode,dedup_for,
+    dedup_max_wait,depends_on,on_dead,headers,children}')
+    and (k <> 'parent_id' or depth > 0)
+  limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = 'A job takes what enqueue takes, and children; only the root a parent_id.';
+  end if;
+end
+$$;
+
+comment on function _check_node is 'Refuses what describes no job of a tree. Private.';
+
+-- _check_options: refuses keys of an options object that nobody would read.
+--
+-- Locks:  none.
+-- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
+-- Notes:  `options` is where functions grow without a second signature. No option exists yet, so
+--         every key is unknown.
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = 'Check its spelling and the version of the schema.';
+  end if;
+end
+$$;
+
+comment on function _check_options is
+  'Refuses an options object with unknown keys (JQ005). Private.';
+
+-- _check_queue_name: refuses a name that no queue may have.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_queue_name(queue text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if queue is null then
+    raise exception 'queue must not be null' using errcode = '22023';
+  end if;
+  if queue collate "C" !~ '^[A-Za-z0-9_.:/-]{1,100}$' then
+    raise exception 'queue name is not valid'
+      using errcode = '22023',
+        detail = format('queue "%s"', left(queue, 200)),
+        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
+  end if;
+  if starts_with(queue collate "C", 'pgq.') then
+    raise exception 'queue name is reserved'
+      using errcode = '22023',
+        detail = format('queue "%s"', queue),
+        hint = 'Names beginning with pgq. are kept for the system.';
+  end if;
+end
+$$;
+
+comment on function _check_queue_name is
+  'Refuses an invalid or reserved queue name (22023). Private.';
+
+-- _check_run_options: refuses values that make no sense for how a job runs; null means not given.
+-- The same for a queue's settings and for one job's.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_run_options(
+  max_attempts integer,
+  visibility_timeout interval,
+  expires_in interval,
+  retry_backoff text,
+  retry_factor double precision,
+  retry_delay interval,
+  retry_max_delay interval,
+  retry_jitter numrange
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if max_attempts < 1 then
+    raise exception 'max_attempts must be at least 1'
+      using errcode = '22023', detail = format('max_attempts = %s', max_attempts);
+  end if;
+  perform _check_lease('visibility_timeout', visibility_timeout);
+  perform _check_duration('expires_in', expires_in);
+  perform _check_duration('retry_delay', retry_delay);
+  perform _check_duration('retry_max_delay', retry_max_delay);
+  if retry_backoff not in ('fixed', 'linear', 'exponential') then
+    raise exception 'unknown retry_backoff'
+      using errcode = '22023',
+        detail = format('retry_backoff = "%s"', left(retry_backoff, 200)),
+        hint = 'It is fixed, linear or exponential.';
+  end if;
+  if not retry_factor between 1 and 1000 then
+    raise exception 'retry_factor is out of range'
+      using errcode = '22023',
+        detail = format('retry_factor = %s', retry_factor),
+        hint = 'It is 1 to 1000.';
+  end if;
+  if retry_jitter is not null
+    and not coalesce(lower(retry_jitter) >= 0 and upper(retry_jitter) <= 10, false)
+  then
+    raise exception 'retry_jitter is out of range'
+      using errcode = '22023',
+        detail = format('retry_jitter = %s', retry_jitter),
+        hint = 'It is a range within [0,10], such as [0.8,1.2] or, for none, [1,1].';
+  end if;
+end
+$$;
+
+comment on function _check_run_options is
+  'Refuses nonsensical attempts, durations and retry settings (22023); null means not given. '
+  'Private.';
+
+-- _check_settle_arrays: refuses arrays that do not describe one item per place.
+--
+-- Locks:  none.
+-- Raises: 22023 for null arrays, null ids or tokens, several dimensions, unequal lengths, and
+--         arrays that do not count from 1: the places of an item would not agree.
+create or replace function _check_settle_arrays(
+  job_ids bigint[],
+  tokens bigint[],
+  others text[] default '{}'
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  expected constant text := format('[1:%s]', nullif(cardinality(job_ids), 0));
+begin
+  if job_ids is null or tokens is null then
+    raise exception 'job_ids and tokens must not be null' using errcode = '22023';
+  end if;
+  if _array_bounds(job_ids) <> expected or _array_bounds(tokens) <> expected or expected <> any (others)
+  then
+    raise exception 'arrays must have one element per job, counted from 1'
+      using errcode = '22023',
+        detail = format('job_ids%s, tokens%s', array_dims(job_ids), array_dims(tokens)),
+        hint = 'A slice such as tokens[:] counts from 1.';
+  end if;
+  if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
+    raise exception 'job_ids and tokens must not hold nulls' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_settle_arrays is
+  'Refuses item arrays with nulls, of unequal length or not counted from 1 (22023); `others` are '
+  'the _array_bounds of further arrays, null for those not given. Private.';
+
+-- _is_valid_job: whether an item of a batch can become a job; _check_job words what is wrong with it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null for headers, priority, delay or run_at means not given. delay as in _check_duration.
+create or replace function _is_valid_job(
+  payload jsonb,
+  headers jsonb,
+  priority integer,
+  delay interval,
+  run_at timestamptz,
+  max_payload integer,
+  clock timestamptz
+)
+returns boolean
+language sql
+stable
+return coalesce(octet_length(payload::text) <= max_payload, false)
+  and (headers is null
+    or jsonb_typeof(headers) = 'object' and octet_length(headers::text) <= max_payload)
+  and (priority is null or priority between -32768 and 32767)
+  and (delay is null
+    or delay between '0' and '9007199254740 ms'
+      and date_part('epoch', delay) between 0 and 9007199254.74)
+  and (run_at is null
+    or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
+
+comment on function _is_valid_job is
+  'Whether these can become a job of a queue with that max_payload. Private.';
+
+-- _role_capabilities: returns the rows of access_grant whose role still exists.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
+create or replace function _role_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+as $$
+  select r.oid, a.capability
+  from access_grant a
+  join pg_roles r on r.oid = to_regrole(a.role)
+  join pg_proc p on p.oid = to_regproc('schema_version')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
+$$;
+
+comment on function _role_capabilities is
+  'Returns the rows of access_grant whose role still exists. Private.';
+
 -- _add_lane: lists a lane, unless it is; also as one of jobs that may have to wait, for their turn
 -- in a group (ordered) or for other jobs (linked).
 --
@@ -2314,135 +2314,6 @@ end
 $$;
 
 comment on function _add_lane is 'Lists a lane, unless it is. Private.';
-
--- _lane_lock_key: the key of the advisory lock that every open producer of a lane holds.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Made from the oid of this schema's own table, so that neither another installation nor
---         an application's own locks meet it. Two locks with one key are harmless: a producer of
---         one lane then holds back the marks of both.
-create or replace function _lane_lock_key(lane_id bigint)
-returns bigint
-language sql
-stable
-return lane_id # ('lane'::regclass::bigint << 31);
-
-comment on function _lane_lock_key is 'Key of the lock of a lane''s open producers. Private.';
-
--- _time_bucket: the beginning of the 100 ms slot that an instant falls into.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _time_bucket(instant timestamptz)
-returns timestamptz
-language sql
-immutable
-return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
-
-comment on function _time_bucket is 'Beginning of the 100 ms slot of an instant. Private.';
-
--- _bucket_lock_key: the key of the advisory lock on (lane, slot) that a producer holds who began in it.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
-returns bigint
-language sql
-stable
-return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
-
-comment on function _bucket_lock_key is
-  'Key of the lock of those who became producers of a lane in the slot of an instant. Private.';
-
--- _register_producer: makes this transaction known as a producer of a lane, and answers a clock reading that
--- is a safe run_at there.
---
--- Locks:  two shared advisory locks, held until the transaction ends: one on the lane, which every
---         open producer of it holds, and one on (lane, slot), the 100 ms in which this one began.
---         Producers never wait for each other.
--- Raises: nothing.
--- Notes:  Commit order is not run_at order. A job of a transaction that is still open may lie below
---         a mark by the time it commits, and no claim would see it. So marks stop at the first slot
---         whose lock is held (_producer_horizon). The lock comes first and the clock is read under it; if
---         the slot ended meanwhile, a mark may have passed it already, hence the loop.
---         One slot per transaction and lane is enough, since the oldest holds the mark back. The
---         setting that remembers it is transaction-local: a rolled-back savepoint undoes both.
---         enqueue does the same in its one statement for a transaction that is still in its first
---         slot: there the slot of now() is the one slot, and nothing need be remembered.
-create or replace function _register_producer(lane_id bigint)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  lane_key constant bigint := _lane_lock_key(lane_id);
-  known constant text := current_setting(_setting_name('lanes'), true);
-  clock timestamptz := _now();
-  slot timestamptz;
-begin
-  if known like '%,' || lane_key || ',%' then
-    return clock;
-  end if;
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  loop
-    slot := _time_bucket(clock);
-    perform
-      pg_advisory_xact_lock_shared(lane_key),
-      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),
-      set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
-    clock := _now();
-    exit when _time_bucket(clock) = slot;
-  end loop;
-  return clock;
-end
-$$;
-
-comment on function _register_producer is
-  'Announces this transaction as a producer of the lane; answers a run_at that no mark has '
-  'passed. Private.';
-
--- _producer_horizon: the instant before which no producer of a lane can still commit a job, looking at the
--- 100 ms slots from `since` on.
---
--- Locks:  exclusive advisory try-locks on the lane and on slots that are over, each let go at once.
--- Raises: nothing.
--- Notes:  A slot that is over and free is settled for good: whoever stamped a job in it has ended,
---         and _register_producer stamps none there any more. The caller reads the jobs in a later statement,
---         whose snapshot therefore has all that such producers committed. If nobody at all is open
---         in the lane, no slot need be tested.
---         At most 6,000 slots (ten minutes) a call; the next call goes on from there.
---         Using pg_snapshot_xmax instead lost 60 of 3,942 jobs, and with pg_snapshot_xmin any idle
---         transaction of the cluster stopped every mark.
-create or replace function _producer_horizon(lane_id bigint, since timestamptz)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  lane_key constant bigint := _lane_lock_key(lane_id);
-  over constant timestamptz := _time_bucket(_now());
-  slot timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
-begin
-  if pg_try_advisory_lock(lane_key) and pg_advisory_unlock(lane_key) then
-    return greatest(since, over);
-  end if;
-  for i in 1..6000 loop
-    exit when slot >= over;
-    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, slot))
-      and pg_advisory_unlock(_bucket_lock_key(lane_id, slot)));
-    slot := slot + interval '100 ms';
-  end loop;
-  return greatest(since, slot);
-end
-$$;
-
-comment on function _producer_horizon is
-  'Instant before which no open producer of the lane can add a job, from `since` on. Private.';
 
 -- _advance_watermarks: appends new marks for those lanes of a queue where claims have passed jobs.
 --
@@ -2533,6 +2404,72 @@ $$;
 comment on function _advance_watermarks is
   'Appends marks for the lanes of a queue in which claims have passed jobs. Private.';
 
+-- _lane_lock_key: the key of the advisory lock that every open producer of a lane holds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Made from the oid of this schema's own table, so that neither another installation nor
+--         an application's own locks meet it. Two locks with one key are harmless: a producer of
+--         one lane then holds back the marks of both.
+create or replace function _lane_lock_key(lane_id bigint)
+returns bigint
+language sql
+stable
+return lane_id # ('lane'::regclass::bigint << 31);
+
+comment on function _lane_lock_key is 'Key of the lock of a lane''s open producers. Private.';
+
+-- _time_bucket: the beginning of the 100 ms slot that an instant falls into.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _time_bucket(instant timestamptz)
+returns timestamptz
+language sql
+immutable
+return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
+
+comment on function _time_bucket is 'Beginning of the 100 ms slot of an instant. Private.';
+
+-- _producer_horizon: the instant before which no producer of a lane can still commit a job, looking at the
+-- 100 ms slots from `since` on.
+--
+-- Locks:  exclusive advisory try-locks on the lane and on slots that are over, each let go at once.
+-- Raises: nothing.
+-- Notes:  A slot that is over and free is settled for good: whoever stamped a job in it has ended,
+--         and _register_producer stamps none there any more. The caller reads the jobs in a later statement,
+--         whose snapshot therefore has all that such producers committed. If nobody at all is open
+--         in the lane, no slot need be tested.
+--         At most 6,000 slots (ten minutes) a call; the next call goes on from there.
+--         Using pg_snapshot_xmax instead lost 60 of 3,942 jobs, and with pg_snapshot_xmin any idle
+--         transaction of the cluster stopped every mark.
+create or replace function _producer_horizon(lane_id bigint, since timestamptz)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  lane_key constant bigint := _lane_lock_key(lane_id);
+  over constant timestamptz := _time_bucket(_now());
+  slot timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
+begin
+  if pg_try_advisory_lock(lane_key) and pg_advisory_unlock(lane_key) then
+    return greatest(since, over);
+  end if;
+  for i in 1..6000 loop
+    exit when slot >= over;
+    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, slot))
+      and pg_advisory_unlock(_bucket_lock_key(lane_id, slot)));
+    slot := slot + interval '100 ms';
+  end loop;
+  return greatest(since, slot);
+end
+$$;
+
+comment on function _producer_horizon is
+  'Instant before which no open producer of the lane can add a job, from `since` on. Private.';
+
 -- _queue_tail: the instant before which no live job of a queue is due, nor can an open producer add one.
 --
 -- Locks:  none.
@@ -2590,6 +2527,69 @@ $$;
 comment on function _register_job_lanes is
   'Announces a producer in the lanes of the given jobs; answers a run_at for them. Private.';
 
+-- _register_producer: makes this transaction known as a producer of a lane, and answers a clock reading that
+-- is a safe run_at there.
+--
+-- Locks:  two shared advisory locks, held until the transaction ends: one on the lane, which every
+--         open producer of it holds, and one on (lane, slot), the 100 ms in which this one began.
+--         Producers never wait for each other.
+-- Raises: nothing.
+-- Notes:  Commit order is not run_at order. A job of a transaction that is still open may lie below
+--         a mark by the time it commits, and no claim would see it. So marks stop at the first slot
+--         whose lock is held (_producer_horizon). The lock comes first and the clock is read under it; if
+--         the slot ended meanwhile, a mark may have passed it already, hence the loop.
+--         One slot per transaction and lane is enough, since the oldest holds the mark back. The
+--         setting that remembers it is transaction-local: a rolled-back savepoint undoes both.
+--         enqueue does the same in its one statement for a transaction that is still in its first
+--         slot: there the slot of now() is the one slot, and nothing need be remembered.
+create or replace function _register_producer(lane_id bigint)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  lane_key constant bigint := _lane_lock_key(lane_id);
+  known constant text := current_setting(_setting_name('lanes'), true);
+  clock timestamptz := _now();
+  slot timestamptz;
+begin
+  if known like '%,' || lane_key || ',%' then
+    return clock;
+  end if;
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  loop
+    slot := _time_bucket(clock);
+    perform
+      pg_advisory_xact_lock_shared(lane_key),
+      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),
+      set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
+    clock := _now();
+    exit when _time_bucket(clock) = slot;
+  end loop;
+  return clock;
+end
+$$;
+
+comment on function _register_producer is
+  'Announces this transaction as a producer of the lane; answers a run_at that no mark has '
+  'passed. Private.';
+
+-- _bucket_lock_key: the key of the advisory lock on (lane, slot) that a producer holds who began in it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
+returns bigint
+language sql
+stable
+return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
+
+comment on function _bucket_lock_key is
+  'Key of the lock of those who became producers of a lane in the slot of an instant. Private.';
+
 -- _channel: the notification channel of a queue.
 --
 -- Locks:  none.
@@ -2616,20 +2616,6 @@ stable
 return queue_id # ('queue'::regclass::bigint << 31);
 
 comment on function _idle_lock_key is 'Key of a queue''s idle lock. Private.';
-
--- _no_idle_consumer: whether no consumer of the queue is idle, as far as can be seen from here.
---
--- Locks:  the queue's idle lock, exclusively, let go at once.
--- Raises: nothing.
--- Notes:  Consumers hold the lock in shared mode while they wait (wait_begin). True is certain;
---         false may also mean that another producer is just testing, which _notify_if_idle tells apart.
-create or replace function _no_idle_consumer(queue_id bigint)
-returns boolean
-language sql
-volatile
-return pg_try_advisory_lock(_idle_lock_key(queue_id)) and pg_advisory_unlock(_idle_lock_key(queue_id));
-
-comment on function _no_idle_consumer is 'Whether certainly no consumer of the queue is idle. Private.';
 
 -- _notify_if_idle: sends a notification if a consumer of the queue is idle, and none otherwise.
 --
@@ -2698,36 +2684,19 @@ $$;
 comment on function _notify_job_queues is
   'Wakes idle consumers of the queues in which these jobs are due soon. Private.';
 
--- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
--- null if it is empty.
+-- _no_idle_consumer: whether no consumer of the queue is idle, as far as can be seen from here.
 --
--- Locks:  none.
+-- Locks:  the queue's idle lock, exclusively, let go at once.
 -- Raises: nothing.
--- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
-create or replace function _expiry_days(part regclass)
-returns daterange
-language plpgsql
+-- Notes:  Consumers hold the lock in shared mode while they wait (wait_begin). True is certain;
+--         false may also mean that another producer is just testing, which _notify_if_idle tells apart.
+create or replace function _no_idle_consumer(queue_id bigint)
+returns boolean
+language sql
 volatile
-set search_path from current
-set enable_seqscan = off
-set enable_sort = off
-set jit = off
-as $$
-declare
-  first_day date;
-  last_day date;
-begin
-  execute format(
-    'select (select (keep_until at time zone ''UTC'')::date from %1$s order by 1 limit 1), '
-    '(select (keep_until at time zone ''UTC'')::date from %1$s order by 1 desc limit 1)', part)
-  into first_day, last_day;
-  return case when first_day is not null then daterange(first_day, last_day, '[]') end;
-end
-$$;
+return pg_try_advisory_lock(_idle_lock_key(queue_id)) and pg_advisory_unlock(_idle_lock_key(queue_id));
 
-comment on function _expiry_days is
-  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
-  'is empty. Private.';
+comment on function _no_idle_consumer is 'Whether certainly no consumer of the queue is idle. Private.';
 
 -- _delete_history: deletes up to 100,000 rows that expired before today from a history partition,
 -- and returns the number of days that they belonged to.
@@ -2767,6 +2736,37 @@ $$;
 comment on function _delete_history is
   'Deletes up to 100,000 rows that expired before today from a history partition, and returns the '
   'number of days that they belonged to. Private.';
+
+-- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
+-- null if it is empty.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Volatile, so that it sees rows committed while the caller waited for a lock.
+create or replace function _expiry_days(part regclass)
+returns daterange
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  first_day date;
+  last_day date;
+begin
+  execute format(
+    'select (select (keep_until at time zone ''UTC'')::date from %1$s order by 1 limit 1), '
+    '(select (keep_until at time zone ''UTC'')::date from %1$s order by 1 desc limit 1)', part)
+  into first_day, last_day;
+  return case when first_day is not null then daterange(first_day, last_day, '[]') end;
+end
+$$;
+
+comment on function _expiry_days is
+  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
+  'is empty. Private.';
 
 -- _sweep_history: removes history that expired before today (UTC), and returns the number of days
 -- removed.
@@ -2838,6 +2838,142 @@ comment on function _sweep_history is
   'Removes history that expired before today (UTC), and returns the number of days removed. '
   'Private.';
 
+-- _cron_next_in_zone: the first instant after another at which a cron expression is due in a time zone.
+-- times: what _parse_cron answers.
+--
+-- Locks:  none.
+-- Raises: nothing; the time zone is known.
+-- Notes:  Where clocks change, as Vixie's cron means it. What runs each hour goes by the clock: it
+--         leaves out what the clock leaves out, and runs in both hours of the same name. All else
+--         runs once for each of its times: in the hour that is left out, at the instant when that
+--         is over; in the hour that comes twice, the first time. Within an hour, `*/10 2 * * *`
+--         goes on the second time, too.
+--         Of two instants with one time PostgreSQL answers the second, and for a time that there
+--         is not, one as far after the change. No zone changes twice within a day.
+create or replace function _cron_next_in_zone(times bigint[], timezone text, after timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  hourly constant boolean := times[2] = 16777215;
+  repeats constant boolean := times[7] = 1;
+  wall timestamp := after at time zone timezone;
+  again constant timestamptz := wall at time zone timezone;
+  run timestamptz;
+  ahead interval;
+begin
+  loop
+    wall := _cron_next_local(times, wall);
+    run := wall at time zone timezone;
+    ahead := run at time zone timezone - wall;
+    if ahead > interval '0' then
+      run := _utc_offset_change(timezone, run - ahead, run);
+      if hourly then
+        wall := run at time zone timezone - interval '1 minute';
+        continue;
+      end if;
+    else
+      ahead := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
+      if ahead > interval '0'
+        and (run - ahead) at time zone timezone = wall
+        and (run - ahead > after or not repeats)
+      then
+        run := run - ahead;
+      end if;
+    end if;
+    exit when run > after or run is null;
+  end loop;
+
+  if repeats and again > after then
+    -- It comes from the first of two hours: the second may have a time before what was found.
+    wall := _utc_offset_change(timezone, after, again) at time zone timezone - interval '1 minute';
+    run := least(run, _cron_next_local(times, wall) at time zone timezone);
+  end if;
+  return run;
+end
+$$;
+
+comment on function _cron_next_in_zone is
+  'First instant after another at which a parsed cron expression is due in a time zone; null: '
+  'never. Private.';
+
+-- _cron_next_local: the first time after another at which a cron expression is due, on a clock that is
+-- never changed. times: what _parse_cron answers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Goes from month to month, not from minute to minute: the days of a month that are due
+--         are one mask. 40 years are enough to find the rarest day, a 29th of February that is
+--         some weekday; what has not come by then never will, as `0 0 30 2 *`: null.
+--         34630287489 has a one in each seventh bit: it repeats a week.
+create or replace function _cron_next_local(times bigint[], after timestamp)
+returns timestamp
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  start constant timestamp := date_trunc('minute', after) + interval '1 minute';
+  year integer := date_part('year', start)::integer;
+  month integer := date_part('month', start)::integer;
+  day integer := date_part('day', start)::integer;
+  hour integer := date_part('hour', start)::integer;
+  minute integer := _first_bit(times[1], date_part('minute', start)::integer);
+  last_year constant integer := year + 40;
+  month_begins date;
+  weeks bigint;
+  found_day integer;
+begin
+  if minute is null or (times[2] >> hour) & 1 = 0 then
+    hour := _first_bit(times[2], hour + 1);
+    minute := _first_bit(times[1], 0);
+  end if;
+  if hour is null then
+    day := day + 1;
+    hour := _first_bit(times[2], 0);
+  end if;
+  while year <= last_year loop
+    if (times[4] >> month) & 1 = 1 then
+      month_begins := make_date(year, month, 1);
+      weeks := times[5] * 34630287489 >> date_part('dow', month_begins)::integer << 1;
+      found_day := _first_bit(
+        case when times[6] = 1 then times[3] | weeks else times[3] & weeks end, day);
+      if found_day <= (month_begins + interval '1 month')::date - month_begins then
+        if found_day > day then
+          hour := _first_bit(times[2], 0);
+          minute := _first_bit(times[1], 0);
+        end if;
+        return make_timestamp(year, month, found_day, hour, minute, 0);
+      end if;
+    end if;
+    -- Any day from the first on is later than the one it began with.
+    day := 0;
+    year := year + month / 12;
+    month := month % 12 + 1;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _cron_next_local is
+  'First time after another at which a parsed cron expression is due, without regard to time '
+  'zones; null: never. Private.';
+
+-- _cron_value: the number that a word of a cron expression stands for: itself, or a name's place.
+--
+-- Locks:  none.
+-- Raises: nothing; null for a name that is none.
+create or replace function _cron_value(word text, names text[])
+returns integer
+language sql
+immutable
+return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
+
+comment on function _cron_value is
+  'Number of a word: itself, or the place of a name from 0 on; null if there is none. Private.';
+
 -- _first_bit: the place of the lowest bit that is set in a mask, from `start` on; null: none is.
 --
 -- Locks:  none.
@@ -2853,19 +2989,6 @@ end;
 
 comment on function _first_bit is
   'Place of the lowest set bit from `start` on; null if there is none. Private.';
-
--- _cron_value: the number that a word of a cron expression stands for: itself, or a name's place.
---
--- Locks:  none.
--- Raises: nothing; null for a name that is none.
-create or replace function _cron_value(word text, names text[])
-returns integer
-language sql
-immutable
-return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
-
-comment on function _cron_value is
-  'Number of a word: itself, or the place of a name from 0 on; null if there is none. Private.';
 
 -- _parse_cron: reads a cron expression once, so that what follows need not look at text again.
 --
@@ -2979,68 +3102,6 @@ comment on function _parse_cron is
   'two day fields is enough; whether it may run more often than hourly. 22023 if it is none. '
   'Private.';
 
--- _cron_next_local: the first time after another at which a cron expression is due, on a clock that is
--- never changed. times: what _parse_cron answers.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Goes from month to month, not from minute to minute: the days of a month that are due
---         are one mask. 40 years are enough to find the rarest day, a 29th of February that is
---         some weekday; what has not come by then never will, as `0 0 30 2 *`: null.
---         34630287489 has a one in each seventh bit: it repeats a week.
-create or replace function _cron_next_local(times bigint[], after timestamp)
-returns timestamp
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  start constant timestamp := date_trunc('minute', after) + interval '1 minute';
-  year integer := date_part('year', start)::integer;
-  month integer := date_part('month', start)::integer;
-  day integer := date_part('day', start)::integer;
-  hour integer := date_part('hour', start)::integer;
-  minute integer := _first_bit(times[1], date_part('minute', start)::integer);
-  last_year constant integer := year + 40;
-  month_begins date;
-  weeks bigint;
-  found_day integer;
-begin
-  if minute is null or (times[2] >> hour) & 1 = 0 then
-    hour := _first_bit(times[2], hour + 1);
-    minute := _first_bit(times[1], 0);
-  end if;
-  if hour is null then
-    day := day + 1;
-    hour := _first_bit(times[2], 0);
-  end if;
-  while year <= last_year loop
-    if (times[4] >> month) & 1 = 1 then
-      month_begins := make_date(year, month, 1);
-      weeks := times[5] * 34630287489 >> date_part('dow', month_begins)::integer << 1;
-      found_day := _first_bit(
-        case when times[6] = 1 then times[3] | weeks else times[3] & weeks end, day);
-      if found_day <= (month_begins + interval '1 month')::date - month_begins then
-        if found_day > day then
-          hour := _first_bit(times[2], 0);
-          minute := _first_bit(times[1], 0);
-        end if;
-        return make_timestamp(year, month, found_day, hour, minute, 0);
-      end if;
-    end if;
-    -- Any day from the first on is later than the one it began with.
-    day := 0;
-    year := year + month / 12;
-    month := month % 12 + 1;
-  end loop;
-  return null;
-end
-$$;
-
-comment on function _cron_next_local is
-  'First time after another at which a parsed cron expression is due, without regard to time '
-  'zones; null: never. Private.';
-
 -- _utc_offset_change: the instant, after `since` and not after `until`, at which a time zone changes its
 -- offset. There must be one.
 --
@@ -3071,66 +3132,124 @@ $$;
 comment on function _utc_offset_change is
   'Instant in a span at which a time zone changes its offset. Private.';
 
--- _cron_next_in_zone: the first instant after another at which a cron expression is due in a time zone.
--- times: what _parse_cron answers.
+-- _blocked_in_group: whether a job that was given back has to wait for one before it in its group, which is
+-- not due yet, or for a dead one.
 --
 -- Locks:  none.
--- Raises: nothing; the time zone is known.
--- Notes:  Where clocks change, as Vixie's cron means it. What runs each hour goes by the clock: it
---         leaves out what the clock leaves out, and runs in both hours of the same name. All else
---         runs once for each of its times: in the hour that is left out, at the instant when that
---         is over; in the hour that comes twice, the first time. Within an hour, `*/10 2 * * *`
---         goes on the second time, too.
---         Of two instants with one time PostgreSQL answers the second, and for a time that there
---         is not, one as far after the change. No zone changes twice within a day.
-create or replace function _cron_next_in_zone(times bigint[], timezone text, after timestamptz)
-returns timestamptz
+-- Raises: nothing.
+create or replace function _blocked_in_group(given_back job)
+returns boolean
 language plpgsql
 stable
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
-declare
-  hourly constant boolean := times[2] = 16777215;
-  repeats constant boolean := times[7] = 1;
-  wall timestamp := after at time zone timezone;
-  again constant timestamptz := wall at time zone timezone;
-  run timestamptz;
-  ahead interval;
 begin
-  loop
-    wall := _cron_next_local(times, wall);
-    run := wall at time zone timezone;
-    ahead := run at time zone timezone - wall;
-    if ahead > interval '0' then
-      run := _utc_offset_change(timezone, run - ahead, run);
-      if hourly then
-        wall := run at time zone timezone - interval '1 minute';
-        continue;
-      end if;
-    else
-      ahead := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
-      if ahead > interval '0'
-        and (run - ahead) at time zone timezone = wall
-        and (run - ahead > after or not repeats)
-      then
-        run := run - ahead;
-      end if;
-    end if;
-    exit when run > after or run is null;
-  end loop;
-
-  if repeats and again > after then
-    -- It comes from the first of two hours: the second may have a time before what was found.
-    wall := _utc_offset_change(timezone, after, again) at time zone timezone - interval '1 minute';
-    run := least(run, _cron_next_local(times, wall) at time zone timezone);
-  end if;
-  return run;
+  return exists (
+    select from job j
+    where (j.lane_id >> 16) = given_back.lane_id >> 16
+      and j.group_key = given_back.group_key
+      and j.turn = 1
+      and j.run_at > _now()
+      and (coalesce(j.resume_at, j.run_at), j.id)
+        < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
+    offset 0
+  ) or exists (
+    select from dead_job d
+    where d.queue_id = given_back.lane_id >> 16 and d.group_key = given_back.group_key and d.blocks
+    offset 0
+  );
 end
 $$;
 
-comment on function _cron_next_in_zone is
-  'First instant after another at which a parsed cron expression is due in a time zone; null: '
-  'never. Private.';
+comment on function _blocked_in_group is
+  'Whether a job that was given back waits for another of its group. Private.';
+
+-- _defer_group_unparks: writes down which groups of a queue have a free place while jobs wait for one, at
+-- most n, so that _retry_unparks lets them go.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  For groups whose limit was raised (alter_queue). Else there should be none: then it is
+--         for what a mistake has left. Steps from group to group by their index.
+create or replace function _defer_group_unparks(target queue, n bigint default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into passed_over (queue_id, group_key)
+  with recursive line (key) as (
+    (
+      select j.group_key
+      from job j
+      where (j.lane_id >> 16) = target.id and j.group_key is not null and j.turn <> 1
+      order by j.group_key
+      limit 1
+    )
+    union all
+    select (
+      select j.group_key
+      from job j
+      where (j.lane_id >> 16) = target.id and j.group_key > l.key and j.turn <> 1
+      order by j.group_key
+      limit 1
+    )
+    from line l
+    where l.key is not null
+  )
+  select target.id, l.key
+  from line l
+  where exists (
+      select from job j
+      where (j.lane_id >> 16) = target.id and j.group_key = l.key and j.turn = 3
+      offset 0)
+    and _free_slots(target, l.key) > 0
+  limit n;
+end
+$$;
+
+comment on function _defer_group_unparks is
+  'Writes down which groups have a free place while jobs wait for one. Private.';
+
+-- _excess_slot_holders: those of a group's jobs with a place that are more than the group may have, and that
+-- come after all that run. Others must not wait: who runs behind them may be given back.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _excess_slot_holders(holders bigint[], places integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+as $$
+begin
+  return array(
+    select x.id
+    from (
+      select j.id,
+        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as place,
+        count(j.lease_until)
+          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as run_from_here
+      from job j
+      where j.id = any (holders)
+    ) x
+    where x.place > places and x.run_from_here = 0
+    order by x.place
+  );
+end
+$$;
+
+comment on function _excess_slot_holders is 'Jobs that have a place too many in their group. Private.';
 
 -- _free_slots: how many jobs of a group could begin besides those that run or may run now.
 --
@@ -3175,92 +3294,6 @@ $$;
 
 comment on function _free_slots is 'How many more jobs of a group could begin now. Private.';
 
--- _unpark_group_jobs: gives jobs back to claims that waited for a place in a group which others had that
--- have been removed: the next ones of their groups.
---
--- Locks:  their rows, skipping those that others hold; a producer's locks in their lanes
---         (_register_producer).
--- Raises: nothing.
--- Notes:  A job waits only while another one is there whose row its claim has locked and marked as
---         awaited (_park_group_backlog). So whoever removes that one has waited for the claim, and sees here
---         who waits. Claims go by the order, so it does no harm to let one be looked at too early.
---         Whoever is let go is marked in its turn: should it be removed before it runs, the next
---         one follows. The next one of a group that somebody else holds is passed over. Should that
---         be all there is, its group is written down for the next claims (_retry_unparks).
---         Expired ones are passed over for good: a sweep buries them.
---         As many go as have ended, or as there are free places: the limit may have been raised.
-create or replace function _unpark_group_jobs(ends loose_end[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  queue_ids bigint[];
-  keys text[];
-  places bigint[];
-  ids bigint[];
-  stamp timestamptz;
-begin
-  select array_agg(g.queue_id), array_agg(g.group_key),
-    array_agg(case when q.group_limit = 1 then g.ended
-      else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, places
-  from (
-    select e.queue_id, e.group_key, count(*) as ended
-    from unnest(ends) e
-    where e.awaited and e.group_key is not null
-    group by e.queue_id, e.group_key
-  ) g
-  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
-  ids := array(
-    select x.id
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
-    cross join lateral (
-      select j.id
-      from job j
-      where (j.lane_id >> 16) = g.queue_id
-        and j.group_key = g.group_key
-        and j.turn = 3
-        and (j.expires_at is null or j.expires_at > clock)
-      order by coalesce(j.resume_at, j.run_at), j.id
-      limit g.places
-      for no key update skip locked
-    ) x
-  );
-  if cardinality(ids) < (select sum(p) from unnest(places) p) then
-    insert into passed_over (queue_id, group_key)
-    select g.queue_id, g.group_key
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
-    where g.places > (
-        select count(*) from job j
-        where j.id = any (ids) and j.group_key = g.group_key and (j.lane_id >> 16) = g.queue_id)
-      and exists (
-        select from job j
-        where (j.lane_id >> 16) = g.queue_id
-          and j.group_key = g.group_key
-          and j.turn = 3
-          and j.id <> all (ids)
-        offset 0);
-  end if;
-  if cardinality(ids) > 0 then
-    stamp := _register_job_lanes(ids);
-    update job j set run_at = stamp, turn = 2, awaited = true
-    where j.id = any (ids);
-    perform _notify_job_queues(ids);
-  end if;
-  return cardinality(ids)::bigint;
-end
-$$;
-
-comment on function _unpark_group_jobs is
-  'Gives the next jobs of groups back to claims; answers how many. Private.';
-
 -- _group_lock_key: the key of the advisory lock on a group.
 --
 -- Locks:  none.
@@ -3275,36 +3308,44 @@ return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
 
 comment on function _group_lock_key is 'Key of the lock of a group. Private.';
 
--- _excess_slot_holders: those of a group's jobs with a place that are more than the group may have, and that
--- come after all that run. Others must not wait: who runs behind them may be given back.
+-- _head_is_stalled: whether claims of a queue have begun at the same job of a group for a second: any
+-- other would have been claimed, and there may be more like it.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _excess_slot_holders(holders bigint[], places integer)
-returns bigint[]
+create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
+returns boolean
 language plpgsql
 stable
 set search_path from current
+set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
-  return array(
-    select x.id
-    from (
-      select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as place,
-        count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as run_from_here
-      from job j
-      where j.id = any (holders)
-    ) x
-    where x.place > places and x.run_from_here = 0
-    order by x.place
-  );
+  return exists (
+    select
+    from lane l
+    cross join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
+    ) m
+    where l.id between _head_is_stalled.queue_id << 16 and (_head_is_stalled.queue_id << 16) + 65535
+      and exists (
+        select from job j
+        where j.id = m.head_id and j.group_key is not null and j.lease_until is null
+        offset 0)
+      and exists (
+        select from mark k
+        where k.lane_id = l.id
+          and (k.head, k.head_id) = (m.head, m.head_id)
+          and k.made_at < clock - interval '1 second'
+        offset 0));
 end
 $$;
 
-comment on function _excess_slot_holders is 'Jobs that have a place too many in their group. Private.';
+comment on function _head_is_stalled is
+  'Whether a job of a group has been in the way of claims for a second. Private.';
 
 -- _park_group_backlog: brings order into groups whose due jobs claims have to pass: those of a group without a
 -- free place wait out of their way, at most n of each group. Looks at the next n of each lane.
@@ -3473,15 +3514,22 @@ comment on function _park_group_backlog is
   'Lets due jobs of groups without a free place wait for those that have them; answers whether it '
   'changed anything. Private.';
 
--- _defer_group_unparks: writes down which groups of a queue have a free place while jobs wait for one, at
--- most n, so that _retry_unparks lets them go.
+-- _unpark_group_jobs: gives jobs back to claims that waited for a place in a group which others had that
+-- have been removed: the next ones of their groups.
 --
--- Locks:  none.
+-- Locks:  their rows, skipping those that others hold; a producer's locks in their lanes
+--         (_register_producer).
 -- Raises: nothing.
--- Notes:  For groups whose limit was raised (alter_queue). Else there should be none: then it is
---         for what a mistake has left. Steps from group to group by their index.
-create or replace function _defer_group_unparks(target queue, n bigint default null)
-returns void
+-- Notes:  A job waits only while another one is there whose row its claim has locked and marked as
+--         awaited (_park_group_backlog). So whoever removes that one has waited for the claim, and sees here
+--         who waits. Claims go by the order, so it does no harm to let one be looked at too early.
+--         Whoever is let go is marked in its turn: should it be removed before it runs, the next
+--         one follows. The next one of a group that somebody else holds is passed over. Should that
+--         be all there is, its group is written down for the next claims (_retry_unparks).
+--         Expired ones are passed over for good: a sweep buries them.
+--         As many go as have ended, or as there are free places: the limit may have been raised.
+create or replace function _unpark_group_jobs(ends loose_end[])
+returns bigint
 language plpgsql
 volatile
 set search_path from current
@@ -3490,388 +3538,67 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids bigint[];
+  keys text[];
+  places bigint[];
+  ids bigint[];
+  stamp timestamptz;
 begin
-  insert into passed_over (queue_id, group_key)
-  with recursive line (key) as (
-    (
-      select j.group_key
-      from job j
-      where (j.lane_id >> 16) = target.id and j.group_key is not null and j.turn <> 1
-      order by j.group_key
-      limit 1
-    )
-    union all
-    select (
-      select j.group_key
-      from job j
-      where (j.lane_id >> 16) = target.id and j.group_key > l.key and j.turn <> 1
-      order by j.group_key
-      limit 1
-    )
-    from line l
-    where l.key is not null
-  )
-  select target.id, l.key
-  from line l
-  where exists (
-      select from job j
-      where (j.lane_id >> 16) = target.id and j.group_key = l.key and j.turn = 3
-      offset 0)
-    and _free_slots(target, l.key) > 0
-  limit n;
-end
-$$;
-
-comment on function _defer_group_unparks is
-  'Writes down which groups have a free place while jobs wait for one. Private.';
-
--- _head_is_stalled: whether claims of a queue have begun at the same job of a group for a second: any
--- other would have been claimed, and there may be more like it.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (
-    select
-    from lane l
+  select array_agg(g.queue_id), array_agg(g.group_key),
+    array_agg(case when q.group_limit = 1 then g.ended
+      else greatest(g.ended, _free_slots(q, g.group_key)) end)
+  into queue_ids, keys, places
+  from (
+    select e.queue_id, e.group_key, count(*) as ended
+    from unnest(ends) e
+    where e.awaited and e.group_key is not null
+    group by e.queue_id, e.group_key
+  ) g
+  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+  ids := array(
+    select x.id
+    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
     cross join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m
-    where l.id between _head_is_stalled.queue_id << 16 and (_head_is_stalled.queue_id << 16) + 65535
+      select j.id
+      from job j
+      where (j.lane_id >> 16) = g.queue_id
+        and j.group_key = g.group_key
+        and j.turn = 3
+        and (j.expires_at is null or j.expires_at > clock)
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit g.places
+      for no key update skip locked
+    ) x
+  );
+  if cardinality(ids) < (select sum(p) from unnest(places) p) then
+    insert into passed_over (queue_id, group_key)
+    select g.queue_id, g.group_key
+    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
+    where g.places > (
+        select count(*) from job j
+        where j.id = any (ids) and j.group_key = g.group_key and (j.lane_id >> 16) = g.queue_id)
       and exists (
         select from job j
-        where j.id = m.head_id and j.group_key is not null and j.lease_until is null
-        offset 0)
-      and exists (
-        select from mark k
-        where k.lane_id = l.id
-          and (k.head, k.head_id) = (m.head, m.head_id)
-          and k.made_at < clock - interval '1 second'
-        offset 0));
-end
-$$;
-
-comment on function _head_is_stalled is
-  'Whether a job of a group has been in the way of claims for a second. Private.';
-
--- _blocked_in_group: whether a job that was given back has to wait for one before it in its group, which is
--- not due yet, or for a dead one.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _blocked_in_group(given_back job)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (
-    select from job j
-    where (j.lane_id >> 16) = given_back.lane_id >> 16
-      and j.group_key = given_back.group_key
-      and j.turn = 1
-      and j.run_at > _now()
-      and (coalesce(j.resume_at, j.run_at), j.id)
-        < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
-    offset 0
-  ) or exists (
-    select from dead_job d
-    where d.queue_id = given_back.lane_id >> 16 and d.group_key = given_back.group_key and d.blocks
-    offset 0
-  );
-end
-$$;
-
-comment on function _blocked_in_group is
-  'Whether a job that was given back waits for another of its group. Private.';
-
--- _release_keys: lets go of the dedup keys that jobs held which have been removed; null for none.
---
--- Locks:  rows of dedup, skipping those that a producer holds: it is passing the key on to a
---         successor, or has found its window open.
--- Raises: nothing.
--- Notes:  A window that is open outlives a job that is done or dead. Where the job was taken away
---         before that (undone), its window goes with it.
-create or replace function _release_keys(ends loose_end[], undone boolean)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  delete from dedup d
-  where d.ctid = any (array(
-    select x.ctid
-    from unnest(ends) e
-    cross join lateral (
-      select k.ctid from dedup k
-      where k.queue_id = e.queue_id
-        and k.key = e.dedup_key
-        and k.job_id = e.job_id
-        and (undone or k.until is null or k.until <= clock)
-      for update skip locked
-    ) x
-  ));
-end
-$$;
-
-comment on function _release_keys is 'Removes the dedup keys of removed jobs. Private.';
-
--- _sweep_keys: removes dedup keys whose window has ended and that nobody has used since, at most n.
---
--- Locks:  the rows, skipping those that a producer is just taking over.
--- Raises: nothing.
--- Notes:  Starts where the last one stopped, and so does not meet what that has removed, however
---         long a snapshot is held: a queue's windows have marks like a lane, under minus its id.
---         Nothing comes up behind a mark: a job that was committed after its window had ended takes
---         the key along when it ends (_release_keys). `whole` starts from the bottom all the same, for
---         a clock that was set back.
-create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  place constant bigint := -queue_id;
-  start timestamptz;
-  rest timestamptz;
-  removed bigint;
-begin
-  select k.head into start from mark k where k.lane_id = place order by k.seq desc limit 1;
-  if whole or start is null or start > clock then
-    start := '-infinity';
+        where (j.lane_id >> 16) = g.queue_id
+          and j.group_key = g.group_key
+          and j.turn = 3
+          and j.id <> all (ids)
+        offset 0);
   end if;
-  delete from dedup d
-  where d.ctid = any (array(
-    select x.ctid from dedup x
-    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
-    order by x.sweep_at
-    limit n
-    for update skip locked
-  ));
-  get diagnostics removed = row_count;
-  if removed > 0 then
-    select x.sweep_at into rest
-    from dedup x
-    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
-    order by x.sweep_at
-    limit 1;
-    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (place, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
-    delete from mark k
-    where k.ctid = any (array(
-      select m.ctid
-      from mark m
-      where m.lane_id = place and m.made_at < clock - interval '10 seconds'
-      order by m.seq
-      limit 1000
-      for update skip locked
-    ));
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j set run_at = stamp, turn = 2, awaited = true
+    where j.id = any (ids);
+    perform _notify_job_queues(ids);
   end if;
-  return removed;
+  return cardinality(ids)::bigint;
 end
 $$;
 
-comment on function _sweep_keys is
-  'Removes dedup keys of a queue whose window has ended; answers how many. Private.';
-
--- _was_claimed: whether a job has ever been claimed.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _was_claimed(job_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set enable_seqscan = off
-set jit = off
-as $$
-begin
-  return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
-end
-$$;
-
-comment on function _was_claimed is 'Whether a job has ever been claimed. Private.';
-
--- _reserve_key: makes a job about to be inserted the holder of a dedup key, or says who holds it.
---
--- Locks:  the key: another transaction that has taken it is waited for. With to_replace the key's
---         row also if a job holds it, before that job: so no two producers replace it at once, and
---         a batch can take all its keys, in order, before it locks a job.
--- Raises: 40001 above READ COMMITTED, if the key was taken since the snapshot.
--- Notes:  Answers null if the key is the caller's now: insert the job and call _assign_key. A holder
---         that is gone does not count, unless its window is open: its row is taken over.
---         Who opens a window (windowed) looks before it inserts: most such calls find one open, and
---         that needs no waiting and no look at the dead entries of the key. Others insert at once,
---         and so wait for whoever is just ending the job. Two bounds and `order by` make it a scan
---         from the end, where the newest version is.
-create or replace function _reserve_key(
-  queue_id bigint,
-  key text,
-  to_replace boolean,
-  windowed boolean
-)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  looks boolean := windowed;
-  seen record;
-begin
-  loop
-    if not looks then
-      insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
-      on conflict do nothing;
-      if found then
-        return null;
-      end if;
-    end if;
-    if to_replace then
-      select d.ctid, d.job_id, d.until into seen
-      from dedup d
-      where d.queue_id = _reserve_key.queue_id
-        and d.key >= _reserve_key.key collate "C"
-        and d.key <= _reserve_key.key collate "C"
-      order by d.key desc limit 1
-      for update;
-    else
-      select d.ctid, d.job_id, d.until into seen
-      from dedup d
-      where d.queue_id = _reserve_key.queue_id
-        and d.key >= _reserve_key.key collate "C"
-        and d.key <= _reserve_key.key collate "C"
-      order by d.key desc limit 1;
-    end if;
-    if found and (seen.until is not null or not looks) then
-      if coalesce(seen.until > _now(), exists (select from job j where j.id = seen.job_id)) then
-        return seen.job_id;
-      end if;
-      update dedup d set job_id = 0 where d.ctid = seen.ctid and d.job_id = seen.job_id;
-      if found then
-        return null;
-      end if;
-    end if;
-    looks := false;
-  end loop;
-end
-$$;
-
-comment on function _reserve_key is
-  'Takes a dedup key of a queue: null if the caller has it now, else the job that holds it. '
-  'Private.';
-
--- _reserve_keys: _reserve_key for the items of a batch. Answers each item with a row, in the order in
--- which they are to be dealt with: by the jobs that hold their keys. is_new: nobody holds the key,
--- nor has an item before this one the same.
---
--- Locks:  as _reserve_key, all keys in their order.
--- Raises: as _reserve_key.
-create or replace function _reserve_keys(
-  queue_id bigint,
-  keys text[],
-  replacing boolean,
-  windowed boolean
-)
-returns table (place bigint, holder bigint, is_new boolean)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  taken text[];
-  holders bigint[];
-begin
-  select array_agg(k.key), array_agg(_reserve_key(queue_id, k.key, replacing, windowed => windowed))
-  into taken, holders
-  from (select distinct u.key collate "C" as key from unnest(keys) u (key) order by 1) k
-  where k.key is not null;
-  return query
-  select u.ordinal, k.holder,
-    k.holder is null
-      and (u.key is null or u.ordinal = min(u.ordinal) over (partition by u.key))
-  from unnest(keys) with ordinality u (key, ordinal)
-  left join unnest(taken, holders) k (key, holder) on k.key = u.key
-  order by k.holder, u.ordinal;
-end
-$$;
-
-comment on function _reserve_keys is
-  'Takes the dedup keys of a batch; answers who holds them, item by item. Private.';
-
--- _transfer_key: takes a dedup key away from a job that runs, for its successor.
---
--- Locks:  the key's row, until the transaction ends: another producer with this key waits; the job
---         that runs does not (_release_keys skips it).
--- Raises: nothing.
--- Notes:  While a window is open there is one job in it, which cannot be replaced once it runs:
---         then the key stays where it is, and the answer is null.
-create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if exists (
-    select from dedup d
-    where d.queue_id = _transfer_key.queue_id
-      and d.key = _transfer_key.key collate "C"
-      and d.job_id = holder
-      and d.until > _now())
-  then
-    return null;
-  end if;
-  if not exists (select from job j where j.id = holder) then
-    return false;
-  end if;
-  update dedup d
-  set job_id = 0
-  where d.queue_id = _transfer_key.queue_id and d.key = _transfer_key.key collate "C" and d.job_id = holder;
-  return found;
-end
-$$;
-
-comment on function _transfer_key is
-  'Takes a dedup key from a running job; false if the job or its key has gone meanwhile, null if '
-  'its window is open. Private.';
+comment on function _unpark_group_jobs is
+  'Gives the next jobs of groups back to claims; answers how many. Private.';
 
 -- _assign_key: enters the job that holds a dedup key, and its window, which begins at `since`.
 --
@@ -4048,6 +3775,155 @@ comment on function _delete_for_replace is
   'Removes a job that does not run and answers its row, nulls if it runs, has children or is '
   'gone. Private.';
 
+-- _release_keys: lets go of the dedup keys that jobs held which have been removed; null for none.
+--
+-- Locks:  rows of dedup, skipping those that a producer holds: it is passing the key on to a
+--         successor, or has found its window open.
+-- Raises: nothing.
+-- Notes:  A window that is open outlives a job that is done or dead. Where the job was taken away
+--         before that (undone), its window goes with it.
+create or replace function _release_keys(ends loose_end[], undone boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  delete from dedup d
+  where d.ctid = any (array(
+    select x.ctid
+    from unnest(ends) e
+    cross join lateral (
+      select k.ctid from dedup k
+      where k.queue_id = e.queue_id
+        and k.key = e.dedup_key
+        and k.job_id = e.job_id
+        and (undone or k.until is null or k.until <= clock)
+      for update skip locked
+    ) x
+  ));
+end
+$$;
+
+comment on function _release_keys is 'Removes the dedup keys of removed jobs. Private.';
+
+-- _reserve_key: makes a job about to be inserted the holder of a dedup key, or says who holds it.
+--
+-- Locks:  the key: another transaction that has taken it is waited for. With to_replace the key's
+--         row also if a job holds it, before that job: so no two producers replace it at once, and
+--         a batch can take all its keys, in order, before it locks a job.
+-- Raises: 40001 above READ COMMITTED, if the key was taken since the snapshot.
+-- Notes:  Answers null if the key is the caller's now: insert the job and call _assign_key. A holder
+--         that is gone does not count, unless its window is open: its row is taken over.
+--         Who opens a window (windowed) looks before it inserts: most such calls find one open, and
+--         that needs no waiting and no look at the dead entries of the key. Others insert at once,
+--         and so wait for whoever is just ending the job. Two bounds and `order by` make it a scan
+--         from the end, where the newest version is.
+create or replace function _reserve_key(
+  queue_id bigint,
+  key text,
+  to_replace boolean,
+  windowed boolean
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  looks boolean := windowed;
+  seen record;
+begin
+  loop
+    if not looks then
+      insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
+      on conflict do nothing;
+      if found then
+        return null;
+      end if;
+    end if;
+    if to_replace then
+      select d.ctid, d.job_id, d.until into seen
+      from dedup d
+      where d.queue_id = _reserve_key.queue_id
+        and d.key >= _reserve_key.key collate "C"
+        and d.key <= _reserve_key.key collate "C"
+      order by d.key desc limit 1
+      for update;
+    else
+      select d.ctid, d.job_id, d.until into seen
+      from dedup d
+      where d.queue_id = _reserve_key.queue_id
+        and d.key >= _reserve_key.key collate "C"
+        and d.key <= _reserve_key.key collate "C"
+      order by d.key desc limit 1;
+    end if;
+    if found and (seen.until is not null or not looks) then
+      if coalesce(seen.until > _now(), exists (select from job j where j.id = seen.job_id)) then
+        return seen.job_id;
+      end if;
+      update dedup d set job_id = 0 where d.ctid = seen.ctid and d.job_id = seen.job_id;
+      if found then
+        return null;
+      end if;
+    end if;
+    looks := false;
+  end loop;
+end
+$$;
+
+comment on function _reserve_key is
+  'Takes a dedup key of a queue: null if the caller has it now, else the job that holds it. '
+  'Private.';
+
+-- _reserve_keys: _reserve_key for the items of a batch. Answers each item with a row, in the order in
+-- which they are to be dealt with: by the jobs that hold their keys. is_new: nobody holds the key,
+-- nor has an item before this one the same.
+--
+-- Locks:  as _reserve_key, all keys in their order.
+-- Raises: as _reserve_key.
+create or replace function _reserve_keys(
+  queue_id bigint,
+  keys text[],
+  replacing boolean,
+  windowed boolean
+)
+returns table (place bigint, holder bigint, is_new boolean)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  taken text[];
+  holders bigint[];
+begin
+  select array_agg(k.key), array_agg(_reserve_key(queue_id, k.key, replacing, windowed => windowed))
+  into taken, holders
+  from (select distinct u.key collate "C" as key from unnest(keys) u (key) order by 1) k
+  where k.key is not null;
+  return query
+  select u.ordinal, k.holder,
+    k.holder is null
+      and (u.key is null or u.ordinal = min(u.ordinal) over (partition by u.key))
+  from unnest(keys) with ordinality u (key, ordinal)
+  left join unnest(taken, holders) k (key, holder) on k.key = u.key
+  order by k.holder, u.ordinal;
+end
+$$;
+
+comment on function _reserve_keys is
+  'Takes the dedup keys of a batch; answers who holds them, item by item. Private.';
+
 -- _resolve_dedup: asks for a job's dedup key: answers the row of the job that this one replaces, or only
 -- the id of one that keeps the key, or nulls.
 --
@@ -4100,20 +3976,452 @@ comment on function _resolve_dedup is
   'The row of the job that a new one replaces, or the id alone of one that keeps the dedup key. '
   'Private.';
 
--- _pending_link_flags: the jobs that this transaction has linked to new ones, and will mark when it commits.
+-- _sweep_keys: removes dedup keys whose window has ended and that nobody has used since, at most n.
+--
+-- Locks:  the rows, skipping those that a producer is just taking over.
+-- Raises: nothing.
+-- Notes:  Starts where the last one stopped, and so does not meet what that has removed, however
+--         long a snapshot is held: a queue's windows have marks like a lane, under minus its id.
+--         Nothing comes up behind a mark: a job that was committed after its window had ended takes
+--         the key along when it ends (_release_keys). `whole` starts from the bottom all the same, for
+--         a clock that was set back.
+create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  place constant bigint := -queue_id;
+  start timestamptz;
+  rest timestamptz;
+  removed bigint;
+begin
+  select k.head into start from mark k where k.lane_id = place order by k.seq desc limit 1;
+  if whole or start is null or start > clock then
+    start := '-infinity';
+  end if;
+  delete from dedup d
+  where d.ctid = any (array(
+    select x.ctid from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  ));
+  get diagnostics removed = row_count;
+  if removed > 0 then
+    select x.sweep_at into rest
+    from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit 1;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (place, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    delete from mark k
+    where k.ctid = any (array(
+      select m.ctid
+      from mark m
+      where m.lane_id = place and m.made_at < clock - interval '10 seconds'
+      order by m.seq
+      limit 1000
+      for update skip locked
+    ));
+  end if;
+  return removed;
+end
+$$;
+
+comment on function _sweep_keys is
+  'Removes dedup keys of a queue whose window has ended; answers how many. Private.';
+
+-- _transfer_key: takes a dedup key away from a job that runs, for its successor.
+--
+-- Locks:  the key's row, until the transaction ends: another producer with this key waits; the job
+--         that runs does not (_release_keys skips it).
+-- Raises: nothing.
+-- Notes:  While a window is open there is one job in it, which cannot be replaced once it runs:
+--         then the key stays where it is, and the answer is null.
+create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (
+    select from dedup d
+    where d.queue_id = _transfer_key.queue_id
+      and d.key = _transfer_key.key collate "C"
+      and d.job_id = holder
+      and d.until > _now())
+  then
+    return null;
+  end if;
+  if not exists (select from job j where j.id = holder) then
+    return false;
+  end if;
+  update dedup d
+  set job_id = 0
+  where d.queue_id = _transfer_key.queue_id and d.key = _transfer_key.key collate "C" and d.job_id = holder;
+  return found;
+end
+$$;
+
+comment on function _transfer_key is
+  'Takes a dedup key from a running job; false if the job or its key has gone meanwhile, null if '
+  'its window is open. Private.';
+
+-- _was_claimed: whether a job has ever been claimed.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A setting that is local to the transaction: a rolled-back savepoint undoes it too.
---         A transaction that began under release 0001 may have ids in that release's setting.
-create or replace function _pending_link_flags()
-returns bigint[]
-language sql
+create or replace function _was_claimed(job_id bigint)
+returns boolean
+language plpgsql
 stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
-  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+begin
+  return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
+end
+$$;
 
-comment on function _pending_link_flags is 'Jobs that this transaction is to mark at its commit. Private.';
+comment on function _was_claimed is 'Whether a job has ever been claimed. Private.';
+
+-- _add_dependencies: lets jobs that were just inserted wait until others have ended.
+--
+-- Locks:  the rows of the others, let go at once: whoever is just ending one is waited for. Until
+--         the transaction ends the shared lock of those who have named jobs (_link_lock_key), for which
+--         nobody waits.
+-- Raises: JQ003 one of them is no live job; JQ004 they could come to wait for each other.
+-- Notes:  A job also waits for its children, which may come at any time. So that no circle can
+--         arise, not even from what two transactions do at once, jobs may depend on those of older
+--         trees, and children of one parent on their elder siblings.
+--         From here on the others may end: they are not held up. So they are linked whether they
+--         are still there or not. The commit marks them, or finds them gone (_flag_linked).
+create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  others constant bigint[] := _require_live_jobs(depends_on);
+  lane bigint;
+  wrong record;
+begin
+  select j.id, o.id as on_id into wrong
+  from job j
+  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
+  where j.id = any (ids)
+    and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
+    and (o.parent_id = j.parent_id and o.id < j.id) is not true
+  limit 1;
+  if found then
+    raise exception 'the jobs could come to wait for each other'
+      using errcode = 'JQ004',
+        detail = format('job %s is to depend on job %s', wrong.id, wrong.on_id),
+        hint = 'A child may depend on elder siblings and on jobs of older trees.';
+  end if;
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then 4 else 0 end,
+    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
+    resume_at = coalesce(j.resume_at, j.run_at),
+    run_at = 'infinity'
+  where j.id = any (ids);
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    case when u.id = ids[1] and not o.ours and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as ours
+    from unnest(others) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_linked(array(
+    select j.id from job j where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
+comment on function _add_dependencies is 'Lets new jobs wait for others. Private.';
+
+-- _attach_children: makes jobs that were just inserted children of a live job, which then waits for them.
+--
+-- Locks:  the parent's row against its removal until the transaction ends, as a foreign key would:
+--         its heartbeats go on, its ack waits. Rows of the jobs, which are new.
+-- Raises: JQ003 no such live job.
+-- Notes:  The parent is marked by the commit (link), at once if this transaction has written it
+--         anyway.
+create or replace function _attach_children(ids bigint[], parent_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent record;
+begin
+  loop
+    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
+      j.linked and j.turn is not null and j.children is null as marked
+    into parent
+    from job j where j.id = _attach_children.parent_id
+    for key share;
+    exit when found;
+    if _lost_or_gone(_attach_children.parent_id) = 'gone' then
+      raise exception 'no such live job to be the parent'
+        using errcode = 'JQ003',
+          detail = format('job %s', _attach_children.parent_id),
+          hint = 'It has ended, or never was. Add children before it does.';
+    end if;
+  end loop;
+  perform _add_lane(parent.lane_id, linked => true);
+  update job j
+  set parent_id = parent.id, tree_id = parent.tree_id
+  where j.id = any (ids);
+  insert into link (job_id, on_id, child, at_commit)
+  select parent.id, u.id, true,
+    case when u.id = ids[1] and not parent.ours and _defer_link_flag(parent.id) then true end
+  from unnest(ids) u (id);
+  if parent.ours and parent.marked is not true then
+    perform _flag_linked(array[parent.id]);
+  end if;
+end
+$$;
+
+comment on function _attach_children is 'Makes new jobs children of a live one. Private.';
+
+-- _defer_link_flag: keeps in mind that this transaction is to mark a job when it commits
+-- (_link_committed). Answers whether it was not to do so before.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _defer_link_flag(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before constant bigint[] :=
+    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
+begin
+  if job_id = any (before) then
+    return false;
+  end if;
+  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
+  return true;
+end
+$$;
+
+comment on function _defer_link_flag is 'Has a job marked at the commit. Private.';
+
+-- _delete_links: removes what is known of the children of jobs that have ended for good, and of what they
+-- depended on.
+--
+-- Locks:  the rows, skipping those that others hold: whoever ends a child of a job that is lost.
+-- Raises: nothing.
+create or replace function _delete_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  delete from link l
+  where l.ctid = any (array(
+    select x.ctid from link x where x.job_id = any (ids) for update skip locked));
+end
+$$;
+
+comment on function _delete_links is 'Removes the links of jobs that have ended for good. Private.';
+
+-- _failed_dependency: a job that this one has waited for in vain, and that keeps it from running; null: none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _failed_dependency(job_id bigint, on_dead text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return (
+    select l.on_id
+    from link l
+    where l.job_id = _failed_dependency.job_id
+      and l.outcome <> 'acked'
+      and coalesce(on_dead, case when l.child then 'run' else 'cancel' end) <> 'run'
+    limit 1);
+end
+$$;
+
+comment on function _failed_dependency is 'A lost job that keeps another one from running. Private.';
+
+-- _finish_links: tells those that wait for finished jobs how these have ended. Answers the jobs, but for
+-- acked ones that have unfinished children: they go on.
+--
+-- Locks:  as _requeue_parents, _delete_links and _record_link_outcome.
+-- Raises: nothing.
+-- Notes:  results as in _finish_jobs. Most children have none themselves, and wait for nobody.
+create or replace function _finish_links(ended job[], outcome text, ids bigint[], results jsonb[])
+returns job[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  unmarked constant bigint[] := _pending_link_flags();
+  waited constant bigint[] := array(
+    select e.id from unnest(ended) e where e.linked or e.id = any (unmarked));
+  gone bigint[];
+  said jsonb[];
+begin
+  if cardinality(waited) > 0 then
+    if outcome = 'acked' then
+      ended := _requeue_parents(ended);
+    end if;
+    perform _delete_links(array(select e.id from unnest(ended) e intersect select unnest(waited)));
+  end if;
+  select array_agg(e.id order by e.id), array_agg(results[width_bucket(e.id, ids)] order by e.id)
+  into gone, said
+  from unnest(ended) e;
+  perform _record_link_outcome(gone, outcome, said);
+  return ended;
+end
+$$;
+
+comment on function _finish_links is
+  'Tells who waits for finished jobs; answers those that have ended. Private.';
+
+-- _flag_linked: marks jobs that have been linked to others, so that whoever ends them sees it, and
+-- claims look more closely at those that now have to wait.
+--
+-- Locks:  the rows, in id order; as _park_dependents and _unpark_dependents.
+-- Raises: 40001 above READ COMMITTED, if one of them was changed since the snapshot.
+-- Notes:  Called at the commit. A job that is gone by then has ended while the transaction was
+--         open: those that wait for it are let go, and what has become of it is taken from the row
+--         that whoever lost it has left (_record_link_outcome).
+--         One that is only waited for is judged with that, and stays in the line of its group.
+create or replace function _flag_linked(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alive constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for no key update);
+  waiting constant bigint[] := array(
+    select u.id
+    from unnest(alive) u (id)
+    where exists (select from link l where l.job_id = u.id offset 0)
+    order by u.id);
+  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
+begin
+  update job j
+  set linked = true,
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, 0)
+      else j.turn end,
+    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+      else coalesce(j.children, 0) end
+  where j.id = any (alive)
+    and (j.linked and _written_by_this_xact(j.xmin)
+      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+        or j.turn is not null and j.children is null)) is not true;
+  if cardinality(gone) > 0 then
+    update link l
+    set (outcome, error) = (
+      select t.outcome, t.error from link t where t.job_id = 0 and t.on_id = l.on_id)
+    where l.on_id = any (gone)
+      and l.on_id > 0
+      and l.job_id <> 0
+      and l.outcome is null
+      and exists (select from link t where t.job_id = 0 and t.on_id = l.on_id offset 0);
+    perform _unpark_dependents(gone);
+  end if;
+  perform _park_dependents(alive);
+end
+$$;
+
+comment on function _flag_linked is 'Marks jobs as linked to others. Private.';
+
+-- _has_unmet_deps: whether a job has to wait for another one, or is not to run because it has lost one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Sees what the caller's statement sees.
+create or replace function _has_unmet_deps(job_id bigint, on_dead text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return exists (
+      select
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) j
+      where l.job_id = _has_unmet_deps.job_id and l.outcome is null)
+    or _failed_dependency(_has_unmet_deps.job_id, on_dead) is not null;
+end
+$$;
+
+comment on function _has_unmet_deps is 'Whether a linked job is not to run yet. Private.';
 
 -- _link_lock_key: the key of the advisory lock that every open transaction holds which has named jobs
 -- that others depend on.
@@ -4128,16 +4436,19 @@ return 'link'::regclass::bigint << 31;
 
 comment on function _link_lock_key is 'Key of the lock of open producers of links. Private.';
 
--- _unpark_dependents: gives jobs back to claims that waited for one of these.
+-- _link_new_jobs: gives jobs that were just inserted their parent, and others to wait for.
 --
--- Locks:  their rows, against all but new children of theirs, skipping those that others hold; a
---         producer's locks in their lanes (_register_producer).
--- Raises: nothing.
--- Notes:  In its group a job joins the line now. Claims judge whether there is another one to wait
---         for. One that was not put aside, because its last ones were just being ended, may run
---         now, too: so consumers are woken in any case. Whoever ends a job waits for nobody: if
---         somebody holds a row, that is written down for the next claims (_retry_unparks).
-create or replace function _unpark_dependents(ended bigint[])
+-- Locks:  as _attach_children and _add_dependencies.
+-- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job is to move into another's tree.
+-- Notes:  A replaced job keeps its parent, and the jobs that wait for it. What it depended on
+--         itself is said anew.
+create or replace function _link_new_jobs(
+  ids bigint[],
+  parent_id bigint,
+  depends_on bigint[],
+  on_dead text,
+  replaced job default null
+)
 returns void
 language plpgsql
 volatile
@@ -4145,47 +4456,38 @@ set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
 set jit = off
 as $$
-declare
-  waiting constant bigint[] := array(
-    select distinct w.id
-    from unnest(array(
-      select l.job_id from link l where l.on_id = any (ended) and l.on_id > 0)) w (id)
-    where w.id > 0
-    order by w.id);
-  ids constant bigint[] := array(
-    select j.id
-    from job j
-    where j.id = any (waiting) and j.waits_for = any (ended)
-    for no key update skip locked);
-  stamp timestamptz;
+#variable_conflict use_column
 begin
-  if cardinality(ids) > 0 then
-    stamp := _register_job_lanes(ids);
+  if replaced.linked then
+    delete from link l where l.job_id = replaced.id;
+  end if;
+  if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
+    raise exception 'a job that is replaced cannot become a child'
+      using errcode = 'JQ004',
+        detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
+        hint = 'Others may wait for it, and it would wait for them. Cancel it first.';
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
     update job j
-    set run_at = greatest(j.resume_at, stamp),
-      resume_at = null,
-      turn = 2,
-      awaited = j.awaited or j.group_key is not null,
-      waits_for = null,
-      children = null
+    set linked = replaced.linked,
+      children = case when replaced.linked then 0 end,
+      parent_id = replaced.parent_id,
+      tree_id = replaced.tree_id,
+      on_dead = _link_new_jobs.on_dead
     where j.id = any (ids);
   end if;
-  if cardinality(ids) < cardinality(waiting) then
-    insert into passed_over (queue_id, job_id)
-    select j.lane_id >> 16, j.waits_for
-    from job j
-    where j.id = any (array(select unnest(waiting) except select unnest(ids)))
-      and j.waits_for = any (ended);
+  if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
+    perform _attach_children(ids, _link_new_jobs.parent_id);
   end if;
-  perform _notify_job_queues(waiting);
+  if cardinality(depends_on) > 0 then
+    perform _add_dependencies(ids, depends_on);
+  end if;
 end
 $$;
 
-comment on function _unpark_dependents is 'Gives jobs back to claims that waited for these. Private.';
+comment on function _link_new_jobs is 'Gives new jobs their parent and others to wait for. Private.';
 
 -- _park_dependents: puts jobs out of the way of claims that have to wait for others.
 --
@@ -4263,61 +4565,20 @@ $$;
 
 comment on function _park_dependents is 'Lets jobs wait for others that have not ended. Private.';
 
--- _flag_linked: marks jobs that have been linked to others, so that whoever ends them sees it, and
--- claims look more closely at those that now have to wait.
+-- _pending_link_flags: the jobs that this transaction has linked to new ones, and will mark when it commits.
 --
--- Locks:  the rows, in id order; as _park_dependents and _unpark_dependents.
--- Raises: 40001 above READ COMMITTED, if one of them was changed since the snapshot.
--- Notes:  Called at the commit. A job that is gone by then has ended while the transaction was
---         open: those that wait for it are let go, and what has become of it is taken from the row
---         that whoever lost it has left (_record_link_outcome).
---         One that is only waited for is judged with that, and stays in the line of its group.
-create or replace function _flag_linked(ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  alive constant bigint[] := array(
-    select j.id from job j where j.id = any (ids) order by j.id for no key update);
-  waiting constant bigint[] := array(
-    select u.id
-    from unnest(alive) u (id)
-    where exists (select from link l where l.job_id = u.id offset 0)
-    order by u.id);
-  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
-begin
-  update job j
-  set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, 0)
-      else j.turn end,
-    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
-      else coalesce(j.children, 0) end
-  where j.id = any (alive)
-    and (j.linked and _written_by_this_xact(j.xmin)
-      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
-        or j.turn is not null and j.children is null)) is not true;
-  if cardinality(gone) > 0 then
-    update link l
-    set (outcome, error) = (
-      select t.outcome, t.error from link t where t.job_id = 0 and t.on_id = l.on_id)
-    where l.on_id = any (gone)
-      and l.on_id > 0
-      and l.job_id <> 0
-      and l.outcome is null
-      and exists (select from link t where t.job_id = 0 and t.on_id = l.on_id offset 0);
-    perform _unpark_dependents(gone);
-  end if;
-  perform _park_dependents(alive);
-end
-$$;
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A setting that is local to the transaction: a rolled-back savepoint undoes it too.
+--         A transaction that began under release 0001 may have ids in that release's setting.
+create or replace function _pending_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
+  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
 
-comment on function _flag_linked is 'Marks jobs as linked to others. Private.';
+comment on function _pending_link_flags is 'Jobs that this transaction is to mark at its commit. Private.';
 
 -- _record_link_outcome: writes down how jobs have ended, for those that wait for them, and lets those go.
 --
@@ -4386,88 +4647,6 @@ $$;
 comment on function _record_link_outcome is
   'Writes down how jobs ended, and lets those go that waited. Private.';
 
--- _delete_links: removes what is known of the children of jobs that have ended for good, and of what they
--- depended on.
---
--- Locks:  the rows, skipping those that others hold: whoever ends a child of a job that is lost.
--- Raises: nothing.
-create or replace function _delete_links(ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  delete from link l
-  where l.ctid = any (array(
-    select x.ctid from link x where x.job_id = any (ids) for update skip locked));
-end
-$$;
-
-comment on function _delete_links is 'Removes the links of jobs that have ended for good. Private.';
-
--- _failed_dependency: a job that this one has waited for in vain, and that keeps it from running; null: none.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _failed_dependency(job_id bigint, on_dead text)
-returns bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  return (
-    select l.on_id
-    from link l
-    where l.job_id = _failed_dependency.job_id
-      and l.outcome <> 'acked'
-      and coalesce(on_dead, case when l.child then 'run' else 'cancel' end) <> 'run'
-    limit 1);
-end
-$$;
-
-comment on function _failed_dependency is 'A lost job that keeps another one from running. Private.';
-
--- _has_unmet_deps: whether a job has to wait for another one, or is not to run because it has lost one.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Sees what the caller's statement sees.
-create or replace function _has_unmet_deps(job_id bigint, on_dead text)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  return exists (
-      select
-      from link l
-      cross join lateral (select from job x where x.id = l.on_id offset 0) j
-      where l.job_id = _has_unmet_deps.job_id and l.outcome is null)
-    or _failed_dependency(_has_unmet_deps.job_id, on_dead) is not null;
-end
-$$;
-
-comment on function _has_unmet_deps is 'Whether a linked job is not to run yet. Private.';
-
 -- _requeue_parents: puts acked jobs back that have unfinished children: they wait for those, and then run
 -- once more. Answers the others.
 --
@@ -4526,160 +4705,6 @@ $$;
 comment on function _requeue_parents is
   'Lets acked jobs with unfinished children wait for them; answers the rest. Private.';
 
--- _finish_links: tells those that wait for finished jobs how these have ended. Answers the jobs, but for
--- acked ones that have unfinished children: they go on.
---
--- Locks:  as _requeue_parents, _delete_links and _record_link_outcome.
--- Raises: nothing.
--- Notes:  results as in _finish_jobs. Most children have none themselves, and wait for nobody.
-create or replace function _finish_links(ended job[], outcome text, ids bigint[], results jsonb[])
-returns job[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  unmarked constant bigint[] := _pending_link_flags();
-  waited constant bigint[] := array(
-    select e.id from unnest(ended) e where e.linked or e.id = any (unmarked));
-  gone bigint[];
-  said jsonb[];
-begin
-  if cardinality(waited) > 0 then
-    if outcome = 'acked' then
-      ended := _requeue_parents(ended);
-    end if;
-    perform _delete_links(array(select e.id from unnest(ended) e intersect select unnest(waited)));
-  end if;
-  select array_agg(e.id order by e.id), array_agg(results[width_bucket(e.id, ids)] order by e.id)
-  into gone, said
-  from unnest(ended) e;
-  perform _record_link_outcome(gone, outcome, said);
-  return ended;
-end
-$$;
-
-comment on function _finish_links is
-  'Tells who waits for finished jobs; answers those that have ended. Private.';
-
--- _subtree_ids: jobs and all their live descendants, in the order in which to lock them.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Those that wait come last, the youngest first: whoever ends a child goes on from there to
---         its parent. All others by their ids, as everywhere.
-create or replace function _subtree_ids(ids bigint[])
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-begin
-  return array(
-    with recursive tree (id) as (
-      select u.id from unnest(ids) u (id)
-      union
-      select l.on_id
-      from tree t
-      cross join lateral (
-        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome is null offset 0
-      ) l
-    )
-    select j.id
-    from tree t
-    cross join lateral (select x.id, x.turn from job x where x.id = t.id offset 0) j
-    order by case when j.turn = 4 then -j.id end nulls first, j.id);
-end
-$$;
-
-comment on function _subtree_ids is 'Jobs and their live descendants. Private.';
-
--- _defer_link_flag: keeps in mind that this transaction is to mark a job when it commits
--- (_link_committed). Answers whether it was not to do so before.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _defer_link_flag(job_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  before constant bigint[] :=
-    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
-begin
-  if job_id = any (before) then
-    return false;
-  end if;
-  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
-  return true;
-end
-$$;
-
-comment on function _defer_link_flag is 'Has a job marked at the commit. Private.';
-
--- _attach_children: makes jobs that were just inserted children of a live job, which then waits for them.
---
--- Locks:  the parent's row against its removal until the transaction ends, as a foreign key would:
---         its heartbeats go on, its ack waits. Rows of the jobs, which are new.
--- Raises: JQ003 no such live job.
--- Notes:  The parent is marked by the commit (link), at once if this transaction has written it
---         anyway.
-create or replace function _attach_children(ids bigint[], parent_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  parent record;
-begin
-  loop
-    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
-      j.linked and j.turn is not null and j.children is null as marked
-    into parent
-    from job j where j.id = _attach_children.parent_id
-    for key share;
-    exit when found;
-    if _lost_or_gone(_attach_children.parent_id) = 'gone' then
-      raise exception 'no such live job to be the parent'
-        using errcode = 'JQ003',
-          detail = format('job %s', _attach_children.parent_id),
-          hint = 'It has ended, or never was. Add children before it does.';
-    end if;
-  end loop;
-  perform _add_lane(parent.lane_id, linked => true);
-  update job j
-  set parent_id = parent.id, tree_id = parent.tree_id
-  where j.id = any (ids);
-  insert into link (job_id, on_id, child, at_commit)
-  select parent.id, u.id, true,
-    case when u.id = ids[1] and not parent.ours and _defer_link_flag(parent.id) then true end
-  from unnest(ids) u (id);
-  if parent.ours and parent.marked is not true then
-    perform _flag_linked(array[parent.id]);
-  end if;
-end
-$$;
-
-comment on function _attach_children is 'Makes new jobs children of a live one. Private.';
-
 -- _require_live_jobs: the given jobs, ascending, if all of them live; an error if not.
 --
 -- Locks:  their rows, let go at once; the lock of _link_lock_key until the transaction ends.
@@ -4726,128 +4751,6 @@ $$;
 
 comment on function _require_live_jobs is 'The given jobs, if all of them live. Private.';
 
--- _add_dependencies: lets jobs that were just inserted wait until others have ended.
---
--- Locks:  the rows of the others, let go at once: whoever is just ending one is waited for. Until
---         the transaction ends the shared lock of those who have named jobs (_link_lock_key), for which
---         nobody waits.
--- Raises: JQ003 one of them is no live job; JQ004 they could come to wait for each other.
--- Notes:  A job also waits for its children, which may come at any time. So that no circle can
---         arise, not even from what two transactions do at once, jobs may depend on those of older
---         trees, and children of one parent on their elder siblings.
---         From here on the others may end: they are not held up. So they are linked whether they
---         are still there or not. The commit marks them, or finds them gone (_flag_linked).
-create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  others constant bigint[] := _require_live_jobs(depends_on);
-  lane bigint;
-  wrong record;
-begin
-  select j.id, o.id as on_id into wrong
-  from job j
-  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
-  where j.id = any (ids)
-    and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
-    and (o.parent_id = j.parent_id and o.id < j.id) is not true
-  limit 1;
-  if found then
-    raise exception 'the jobs could come to wait for each other'
-      using errcode = 'JQ004',
-        detail = format('job %s is to depend on job %s', wrong.id, wrong.on_id),
-        hint = 'A child may depend on elder siblings and on jobs of older trees.';
-  end if;
-  for lane in
-    select distinct j.lane_id from job j where j.id = any (ids)
-  loop
-    perform _add_lane(lane, linked => true);
-  end loop;
-  update job j
-  set linked = true,
-    turn = case when j.run_at < 'infinity' then 4 else 0 end,
-    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
-    resume_at = coalesce(j.resume_at, j.run_at),
-    run_at = 'infinity'
-  where j.id = any (ids);
-  insert into link (job_id, on_id, child, at_commit)
-  select u.id, o.id, false,
-    case when u.id = ids[1] and not o.ours and _defer_link_flag(o.id) then true end
-  from (
-    select a.id, exists (
-        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as ours
-    from unnest(others) a (id)
-    offset 0
-  ) o
-  cross join unnest(ids) u (id);
-  perform _flag_linked(array(
-    select j.id from job j where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
-end
-$$;
-
-comment on function _add_dependencies is 'Lets new jobs wait for others. Private.';
-
--- _link_new_jobs: gives jobs that were just inserted their parent, and others to wait for.
---
--- Locks:  as _attach_children and _add_dependencies.
--- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job is to move into another's tree.
--- Notes:  A replaced job keeps its parent, and the jobs that wait for it. What it depended on
---         itself is said anew.
-create or replace function _link_new_jobs(
-  ids bigint[],
-  parent_id bigint,
-  depends_on bigint[],
-  on_dead text,
-  replaced job default null
-)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  if replaced.linked then
-    delete from link l where l.job_id = replaced.id;
-  end if;
-  if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
-    raise exception 'a job that is replaced cannot become a child'
-      using errcode = 'JQ004',
-        detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
-        hint = 'Others may wait for it, and it would wait for them. Cancel it first.';
-  end if;
-  if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
-    update job j
-    set linked = replaced.linked,
-      children = case when replaced.linked then 0 end,
-      parent_id = replaced.parent_id,
-      tree_id = replaced.tree_id,
-      on_dead = _link_new_jobs.on_dead
-    where j.id = any (ids);
-  end if;
-  if _link_new_jobs.parent_id is not null and replaced.parent_id is null then
-    perform _attach_children(ids, _link_new_jobs.parent_id);
-  end if;
-  if cardinality(depends_on) > 0 then
-    perform _add_dependencies(ids, depends_on);
-  end if;
-end
-$$;
-
-comment on function _link_new_jobs is 'Gives new jobs their parent and others to wait for. Private.';
-
 -- _restore_links: ties redriven jobs to those again that wait for them, and that they wait for.
 --
 -- Locks:  as _attach_children, _flag_linked and _unpark_dependents.
@@ -4891,6 +4794,103 @@ end
 $$;
 
 comment on function _restore_links is 'Links redriven jobs again. Private.';
+
+-- _subtree_ids: jobs and all their live descendants, in the order in which to lock them.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Those that wait come last, the youngest first: whoever ends a child goes on from there to
+--         its parent. All others by their ids, as everywhere.
+create or replace function _subtree_ids(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+begin
+  return array(
+    with recursive tree (id) as (
+      select u.id from unnest(ids) u (id)
+      union
+      select l.on_id
+      from tree t
+      cross join lateral (
+        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome is null offset 0
+      ) l
+    )
+    select j.id
+    from tree t
+    cross join lateral (select x.id, x.turn from job x where x.id = t.id offset 0) j
+    order by case when j.turn = 4 then -j.id end nulls first, j.id);
+end
+$$;
+
+comment on function _subtree_ids is 'Jobs and their live descendants. Private.';
+
+-- _unpark_dependents: gives jobs back to claims that waited for one of these.
+--
+-- Locks:  their rows, against all but new children of theirs, skipping those that others hold; a
+--         producer's locks in their lanes (_register_producer).
+-- Raises: nothing.
+-- Notes:  In its group a job joins the line now. Claims judge whether there is another one to wait
+--         for. One that was not put aside, because its last ones were just being ended, may run
+--         now, too: so consumers are woken in any case. Whoever ends a job waits for nobody: if
+--         somebody holds a row, that is written down for the next claims (_retry_unparks).
+create or replace function _unpark_dependents(ended bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  waiting constant bigint[] := array(
+    select distinct w.id
+    from unnest(array(
+      select l.job_id from link l where l.on_id = any (ended) and l.on_id > 0)) w (id)
+    where w.id > 0
+    order by w.id);
+  ids constant bigint[] := array(
+    select j.id
+    from job j
+    where j.id = any (waiting) and j.waits_for = any (ended)
+    for no key update skip locked);
+  stamp timestamptz;
+begin
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = null,
+      turn = 2,
+      awaited = j.awaited or j.group_key is not null,
+      waits_for = null,
+      children = null
+    where j.id = any (ids);
+  end if;
+  if cardinality(ids) < cardinality(waiting) then
+    insert into passed_over (queue_id, job_id)
+    select j.lane_id >> 16, j.waits_for
+    from job j
+    where j.id = any (array(select unnest(waiting) except select unnest(ids)))
+      and j.waits_for = any (ended);
+  end if;
+  perform _notify_job_queues(waiting);
+end
+$$;
+
+comment on function _unpark_dependents is 'Gives jobs back to claims that waited for these. Private.';
 
 -- _apply_on_dead: cancels or holds jobs that have lost one that they waited for, as their on_dead says.
 --
@@ -4941,186 +4941,6 @@ end
 $$;
 
 comment on function _apply_on_dead is 'Cancels or holds jobs that have lost one. Private.';
-
--- _retry_unparks: lets those jobs go that were passed over, for at most n reasons; answers how many.
---
--- Locks:  rows of passed_over, skipping those that others hold; as _unpark_group_jobs.
--- Raises: nothing.
--- Notes:  If somebody still holds a job, that is written down anew.
-create or replace function _retry_unparks(queue_id bigint, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set jit = off
-as $$
-declare
-  ends loose_end[];
-  ended bigint[];
-begin
-  with taken as (
-    delete from passed_over p
-    where p.ctid = any (array(
-      select x.ctid
-      from passed_over x
-      where x.queue_id = _retry_unparks.queue_id
-      limit n
-      for update skip locked))
-    returning p.group_key, p.job_id
-  )
-  select
-    array_agg(row(0, _retry_unparks.queue_id, null, t.group_key, true)::loose_end)
-      filter (where t.group_key is not null),
-    array_agg(t.job_id) filter (where t.job_id is not null)
-  into ends, ended
-  from taken t;
-  if ended is not null then
-    perform _unpark_dependents(ended);
-  end if;
-  return coalesce(cardinality(ended), 0) + case when ends is null then 0 else _unpark_group_jobs(ends) end;
-end
-$$;
-
-comment on function _retry_unparks is
-  'Lets jobs go that were passed over; answers how many. Private.';
-
--- _release_keys_and_slots: does what removed jobs have left: frees their dedup keys, and lets those be looked at
--- that waited for them.
---
--- Locks:  rows of dedup, as _release_keys; as _unpark_group_jobs.
--- Raises: nothing.
--- Notes:  Whatever removes jobs calls it, in a statement after the one that has removed them.
---         Claims decide who runs, so it does no harm if somebody is looked at too early. undone:
---         the jobs were taken away, and are neither done nor dead.
-create or replace function _release_keys_and_slots(ends loose_end[], undone boolean default false)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if exists (select from unnest(ends) e where e.dedup_key is not null) then
-    perform _release_keys(ends, undone);
-  end if;
-  if exists (select from unnest(ends) e where e.awaited) then
-    perform _unpark_group_jobs(ends);
-  end if;
-end
-$$;
-
-comment on function _release_keys_and_slots is
-  'Frees dedup keys of removed jobs and wakes what waited for them. Private.';
-
--- _move_to_dead: removes jobs and puts each into one of the given dead letter queues, if its queue has
--- one of them, else among the dead.
---
--- Locks:  the rows, which the caller has locked already; those of their descendants, skipping those
---         that others hold; as _release_keys_and_slots and _record_link_outcome.
--- Raises: 54000, 54001 if a payload and its headers do not fit into a letter: jsonb holds 256 MB,
---         and making one takes more stack than reading the text did.
--- Notes:  errors are per id; with them, ids must ascend. A null one leaves the last error standing.
---         Descendants go along, and what is known of them stays for redrive. One that somebody is
---         just working on may still finish; sweep buries it if it does not (_repair_links).
-create or replace function _move_to_dead(
-  ids bigint[],
-  reason text,
-  errors text[],
-  boxes bigint[]
-)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  family constant bigint[] := _subtree_ids(ids);
-  gone bigint[];
-  last_words text[];
-  posted bigint[];
-  ends loose_end[];
-begin
-  with removed as (
-    delete from job j where j.id = any (ids)
-    returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
-      select q.dead_letter_queue_id
-      from queue q
-      where q.id = j.lane_id >> 16
-        and q.current
-        and q.dead_letter_queue_id = any (boxes)
-        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as box, j.group_key is not null and exists (
-      select from queue q where q.id = j.lane_id >> 16 and q.current and q.dead_group = 'block'
-    ) as blocks
-  ), letters as (
-    insert into job (
-      lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
-    )
-    select (r.box << 16) + 32768, clock, clock, q.version, case when q.grouped then 0 end,
-      case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
-      jsonb_build_object(
-        'schema', 'pgq_sql.dead-letter.v1',
-        'queue', (select o.name from queue o where o.version = r.settings),
-        'job_id', r.id,
-        'attempt', r.attempt,
-        'payload', r.payload,
-        'headers', r.headers,
-        'group_key', r.group_key,
-        'reason', _move_to_dead.reason,
-        'error', r.error,
-        'dead_at', clock)
-    from removed r
-    cross join lateral (
-      select v.version, v.expires_in, v.keep_done,
-        v.policy not in ('standard', 'short') as grouped
-      from queue v where v.id = r.box and v.current offset 0
-    ) q
-  ), graves as (
-    insert into dead_job (
-      id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
-      expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
-      progress, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
-      retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
-    )
-    select
-      r.id, r.lane_id >> 16, (r.lane_id & 65535) - 32768, coalesce(r.resume_at, r.run_at),
-      r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
-      r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
-      r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
-      r.error, clock, r.blocks
-    from removed r
-    where r.box is null
-  )
-  select
-    array_agg(r.id order by r.id),
-    array_agg(r.error order by r.id),
-    array_agg(r.id) filter (where r.box is not null and r.linked),
-    array_agg(_cleanup_item(
-        r.id, r.lane_id, r.dedup_key,
-        case when r.box is not null or not r.blocks then r.group_key end, r.awaited))
-      filter (where r.dedup_key is not null or r.awaited)
-  into gone, last_words, posted, ends
-  from removed r;
-  perform _release_keys_and_slots(ends);
-  perform _delete_links(posted);
-  perform _record_link_outcome(gone, 'dead', errors => last_words);
-  if cardinality(family) > cardinality(gone) then
-    perform _dead_letter_jobs(array(
-      select j.id from job j where j.id = any (family) order by j.id for update skip locked
-    ), 'parent died');
-  end if;
-  return coalesce(cardinality(gone), 0)::bigint;
-end
-$$;
-
-comment on function _move_to_dead is
-  'Moves locked jobs to dead_job or into the given dead letter queues; answers how many. Private.';
 
 -- _dead_letter_jobs: ends jobs as dead: they become rows of dead_job, or letters in the dead letter queue of
 -- their queue.
@@ -5258,6 +5078,186 @@ $$;
 comment on function _finish_jobs is
   'Ties up the loose ends of finished jobs and puts those into done_job that are kept. Private.';
 
+-- _move_to_dead: removes jobs and puts each into one of the given dead letter queues, if its queue has
+-- one of them, else among the dead.
+--
+-- Locks:  the rows, which the caller has locked already; those of their descendants, skipping those
+--         that others hold; as _release_keys_and_slots and _record_link_outcome.
+-- Raises: 54000, 54001 if a payload and its headers do not fit into a letter: jsonb holds 256 MB,
+--         and making one takes more stack than reading the text did.
+-- Notes:  errors are per id; with them, ids must ascend. A null one leaves the last error standing.
+--         Descendants go along, and what is known of them stays for redrive. One that somebody is
+--         just working on may still finish; sweep buries it if it does not (_repair_links).
+create or replace function _move_to_dead(
+  ids bigint[],
+  reason text,
+  errors text[],
+  boxes bigint[]
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  family constant bigint[] := _subtree_ids(ids);
+  gone bigint[];
+  last_words text[];
+  posted bigint[];
+  ends loose_end[];
+begin
+  with removed as (
+    delete from job j where j.id = any (ids)
+    returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
+      select q.dead_letter_queue_id
+      from queue q
+      where q.id = j.lane_id >> 16
+        and q.current
+        and q.dead_letter_queue_id = any (boxes)
+        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+    ) as box, j.group_key is not null and exists (
+      select from queue q where q.id = j.lane_id >> 16 and q.current and q.dead_group = 'block'
+    ) as blocks
+  ), letters as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
+    )
+    select (r.box << 16) + 32768, clock, clock, q.version, case when q.grouped then 0 end,
+      case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
+      jsonb_build_object(
+        'schema', 'pgq_sql.dead-letter.v1',
+        'queue', (select o.name from queue o where o.version = r.settings),
+        'job_id', r.id,
+        'attempt', r.attempt,
+        'payload', r.payload,
+        'headers', r.headers,
+        'group_key', r.group_key,
+        'reason', _move_to_dead.reason,
+        'error', r.error,
+        'dead_at', clock)
+    from removed r
+    cross join lateral (
+      select v.version, v.expires_in, v.keep_done,
+        v.policy not in ('standard', 'short') as grouped
+      from queue v where v.id = r.box and v.current offset 0
+    ) q
+  ), graves as (
+    insert into dead_job (
+      id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
+      expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
+      progress, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
+    )
+    select
+      r.id, r.lane_id >> 16, (r.lane_id & 65535) - 32768, coalesce(r.resume_at, r.run_at),
+      r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
+      r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
+      r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
+      r.error, clock, r.blocks
+    from removed r
+    where r.box is null
+  )
+  select
+    array_agg(r.id order by r.id),
+    array_agg(r.error order by r.id),
+    array_agg(r.id) filter (where r.box is not null and r.linked),
+    array_agg(_cleanup_item(
+        r.id, r.lane_id, r.dedup_key,
+        case when r.box is not null or not r.blocks then r.group_key end, r.awaited))
+      filter (where r.dedup_key is not null or r.awaited)
+  into gone, last_words, posted, ends
+  from removed r;
+  perform _release_keys_and_slots(ends);
+  perform _delete_links(posted);
+  perform _record_link_outcome(gone, 'dead', errors => last_words);
+  if cardinality(family) > cardinality(gone) then
+    perform _dead_letter_jobs(array(
+      select j.id from job j where j.id = any (family) order by j.id for update skip locked
+    ), 'parent died');
+  end if;
+  return coalesce(cardinality(gone), 0)::bigint;
+end
+$$;
+
+comment on function _move_to_dead is
+  'Moves locked jobs to dead_job or into the given dead letter queues; answers how many. Private.';
+
+-- _release_keys_and_slots: does what removed jobs have left: frees their dedup keys, and lets those be looked at
+-- that waited for them.
+--
+-- Locks:  rows of dedup, as _release_keys; as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  Whatever removes jobs calls it, in a statement after the one that has removed them.
+--         Claims decide who runs, so it does no harm if somebody is looked at too early. undone:
+--         the jobs were taken away, and are neither done nor dead.
+create or replace function _release_keys_and_slots(ends loose_end[], undone boolean default false)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from unnest(ends) e where e.dedup_key is not null) then
+    perform _release_keys(ends, undone);
+  end if;
+  if exists (select from unnest(ends) e where e.awaited) then
+    perform _unpark_group_jobs(ends);
+  end if;
+end
+$$;
+
+comment on function _release_keys_and_slots is
+  'Frees dedup keys of removed jobs and wakes what waited for them. Private.';
+
+-- _retry_unparks: lets those jobs go that were passed over, for at most n reasons; answers how many.
+--
+-- Locks:  rows of passed_over, skipping those that others hold; as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  If somebody still holds a job, that is written down anew.
+create or replace function _retry_unparks(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set jit = off
+as $$
+declare
+  ends loose_end[];
+  ended bigint[];
+begin
+  with taken as (
+    delete from passed_over p
+    where p.ctid = any (array(
+      select x.ctid
+      from passed_over x
+      where x.queue_id = _retry_unparks.queue_id
+      limit n
+      for update skip locked))
+    returning p.group_key, p.job_id
+  )
+  select
+    array_agg(row(0, _retry_unparks.queue_id, null, t.group_key, true)::loose_end)
+      filter (where t.group_key is not null),
+    array_agg(t.job_id) filter (where t.job_id is not null)
+  into ends, ended
+  from taken t;
+  if ended is not null then
+    perform _unpark_dependents(ended);
+  end if;
+  return coalesce(cardinality(ended), 0) + case when ends is null then 0 else _unpark_group_jobs(ends) end;
+end
+$$;
+
+comment on function _retry_unparks is
+  'Lets jobs go that were passed over; answers how many. Private.';
+
 -- _apply_policy: what the policy of a queue makes of a job's keys. Without a dedup_key all its jobs have
 -- one together, the empty one, which no caller can give.
 --
@@ -5304,6 +5304,46 @@ $$;
 
 comment on function _apply_policy is
   'Dedup and group key of a job, as the policy of its queue makes them (22023). Private.';
+
+-- _tree_nodes: the nodes of a tree that is given as JSON, each after its parent, and how errors
+-- name it.
+--
+-- Locks:  none.
+-- Raises: 22023 for a tree that is too deep or too large.
+create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
+returns table (depth integer, place text, node jsonb)
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  size bigint;
+begin
+  return query
+  with recursive nodes (path, place, node) as (
+    select array[]::integer[], 'tree', tree
+    union all
+    select n.path || c.place::integer, format('%s.children[%s]', n.place, c.place), c.node
+    from nodes n
+    cross join lateral jsonb_array_elements(
+      case jsonb_typeof(n.node -> 'children') when 'array' then n.node -> 'children' else '[]' end
+    ) with ordinality c (node, place)
+    where cardinality(n.path) <= max_depth
+  )
+  select cardinality(n.path), n.place, n.node from nodes n order by n.path
+  limit max_jobs::bigint + 1;
+  get diagnostics size = row_count;
+  if size > max_jobs then
+    raise exception 'the tree has too many jobs'
+      using errcode = '22023',
+        detail = format('more than %s', max_jobs),
+        hint = 'Raise max_jobs, or add further children with enqueue_many and parent_id.';
+  end if;
+end
+$$;
+
+comment on function _tree_nodes is 'The nodes of a tree given as JSON. Private.';
 
 -- enqueue: puts one job into a queue, in the caller's transaction: if that rolls back, there is no
 -- job.
@@ -5707,46 +5747,6 @@ comment on function enqueue_many is
   'per payload in input order: (ordinal from 1, job_id, outcome as in enqueue). Errors as '
   'enqueue, DETAIL naming the item.';
 
--- _tree_nodes: the nodes of a tree that is given as JSON, each after its parent, and how errors
--- name it.
---
--- Locks:  none.
--- Raises: 22023 for a tree that is too deep or too large.
-create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
-returns table (depth integer, place text, node jsonb)
-language plpgsql
-stable
-set search_path from current
-as $$
-#variable_conflict use_column
-declare
-  size bigint;
-begin
-  return query
-  with recursive nodes (path, place, node) as (
-    select array[]::integer[], 'tree', tree
-    union all
-    select n.path || c.place::integer, format('%s.children[%s]', n.place, c.place), c.node
-    from nodes n
-    cross join lateral jsonb_array_elements(
-      case jsonb_typeof(n.node -> 'children') when 'array' then n.node -> 'children' else '[]' end
-    ) with ordinality c (node, place)
-    where cardinality(n.path) <= max_depth
-  )
-  select cardinality(n.path), n.place, n.node from nodes n order by n.path
-  limit max_jobs::bigint + 1;
-  get diagnostics size = row_count;
-  if size > max_jobs then
-    raise exception 'the tree has too many jobs'
-      using errcode = '22023',
-        detail = format('more than %s', max_jobs),
-        hint = 'Raise max_jobs, or add further children with enqueue_many and parent_id.';
-  end if;
-end
-$$;
-
-comment on function _tree_nodes is 'The nodes of a tree given as JSON. Private.';
-
 -- enqueue_tree: puts a whole tree of jobs into their queues: each waits for its children.
 --
 -- Locks:  as enqueue, for each.
@@ -5878,44 +5878,6 @@ $$;
 comment on function _backoff is
   'Delay after the given attempt: the curve, capped, times a random number from jitter. Private.';
 
--- _sort_batch: sorts a batch by job id, so that rows are locked in id order and an item's place is
--- found by binary search.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A batch is settled by `where id = any (ids)`, which can only be a probe of the primary
---         key; a join with unnest(ids, tokens) may turn into a scan of the table, and once ran at
---         98 instead of 900 calls a second. The item's other values are then found with
---         width_bucket(id, ids), a binary search in C, and `places`.
---         A text or jsonb at a place is found only by walking all before it. So large batches are
---         settled in slices, and those that name a job twice one by one, once all rows are locked.
-create or replace function _sort_batch(
-  job_ids bigint[],
-  out ids bigint[],
-  out places integer[],
-  out slice integer
-)
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if cardinality(job_ids) = 1 then
-    ids := job_ids;
-    places := '{1}';
-    return;
-  end if;
-  select array_agg(x.id order by x.id), array_agg(x.place::integer order by x.id),
-    case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
-  into ids, places, slice
-  from unnest(job_ids) with ordinality x(id, place);
-end
-$$;
-
-comment on function _sort_batch is
-  'Ids in ascending order, the place of each in the input, and how many to settle at a time; null: '
-  'all. Private.';
-
 -- _lock_batch: locks the jobs of a batch that names some of them twice or is large, before its
 -- items are settled in slices, in input order.
 --
@@ -5978,6 +5940,101 @@ $$;
 
 comment on function _oversized_results is
   'Ids of those jobs whose result exceeds its queue''s max_payload. Private.';
+
+-- _sort_batch: sorts a batch by job id, so that rows are locked in id order and an item's place is
+-- found by binary search.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A batch is settled by `where id = any (ids)`, which can only be a probe of the primary
+--         key; a join with unnest(ids, tokens) may turn into a scan of the table, and once ran at
+--         98 instead of 900 calls a second. The item's other values are then found with
+--         width_bucket(id, ids), a binary search in C, and `places`.
+--         A text or jsonb at a place is found only by walking all before it. So large batches are
+--         settled in slices, and those that name a job twice one by one, once all rows are locked.
+create or replace function _sort_batch(
+  job_ids bigint[],
+  out ids bigint[],
+  out places integer[],
+  out slice integer
+)
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if cardinality(job_ids) = 1 then
+    ids := job_ids;
+    places := '{1}';
+    return;
+  end if;
+  select array_agg(x.id order by x.id), array_agg(x.place::integer order by x.id),
+    case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
+  into ids, places, slice
+  from unnest(job_ids) with ordinality x(id, place);
+end
+$$;
+
+comment on function _sort_batch is
+  'Ids in ascending order, the place of each in the input, and how many to settle at a time; null: '
+  'all. Private.';
+
+-- ack: ends a job as done; its row goes, or becomes history if its queue keeps any.
+--
+-- Locks:  the job's row; as _finish_jobs.
+-- Raises: 22023 for nulls; JQ007 result too large.
+-- Notes:  A stale claim is an answer, not an error: look at it. In the caller's transaction the ack
+--         commits together with whatever else the caller did.
+create or replace function ack(job_id bigint, token bigint, result jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parent bigint;
+  ended job[];
+begin
+  if result is not null and cardinality(_oversized_results(array[job_id], array[result])) > 0 then
+    raise exception 'result is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'It may have as many bytes as a payload of the queue. Store it elsewhere.';
+  end if;
+  delete from job j
+  where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
+  returning j.parent_id, case
+    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
+      nullif(current_setting(_setting_name('links'), true), ''),
+      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
+    end
+  into parent, ended;
+  if found then
+    if num_nonnulls(parent, ended) > 0 then
+      if ended is null then
+        perform _record_link_outcome(array[job_id], 'acked', array[result]);
+      else
+        perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
+      end if;
+    end if;
+    return 'acked';
+  end if;
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  return _lost_or_gone(job_id);
+end
+$$;
+
+comment on function ack is
+  'Ends a job as done. result: any JSON value, kept if the queue keeps done jobs. Answers '
+  '''acked'' (the row is gone), ''lost'' (another claim holds the job or the lease ran out; '
+  'nothing changed) or ''gone'' (no such job any more). Errors: 22023, JQ007.';
 
 -- ack_many: ends many jobs as done, each on its own merits, in one statement.
 --
@@ -6108,14 +6165,72 @@ comment on function ack_many is
   'nor one whose result is larger than a payload may be: ''result too large'', not ended. Errors: '
   '22023.';
 
--- ack: ends a job as done; its row goes, or becomes history if its queue keeps any.
+-- child_results: what has become of a job's children, for the run that it has once all have ended.
 --
--- Locks:  the job's row; as _finish_jobs.
--- Raises: 22023 for nulls; JQ007 result too large.
--- Notes:  A stale claim is an answer, not an error: look at it. In the caller's transaction the ack
---         commits together with whatever else the caller did.
-create or replace function ack(job_id bigint, token bigint, result jsonb default null)
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Kept until the job ends itself, whatever history the children's queues keep, and longer
+--         if it dies: a redrive finds them again.
+create or replace function child_results(job_id bigint)
+returns table (child_id bigint, outcome text, result jsonb, error text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if child_results.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select l.on_id, l.outcome, l.result, l.error
+  from link l
+  where l.job_id = child_results.job_id and l.child
+  order by l.on_id;
+end
+$$;
+
+comment on function child_results is
+  'The children of a job in the order of their ids, one row each: (child_id, outcome acked, dead '
+  'or cancelled, null while it lives; result of its ack; error it died of). No rows if it has '
+  'none, or has ended. Errors: 22023.';
+
+-- dead_letter: ends a job as dead, whatever attempts it has left.
+--
+-- Locks:  as dead_letter_many.
+-- Raises: 22023 for nulls.
+create or replace function dead_letter(job_id bigint, token bigint, error text default 'failed')
 returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
+end
+$$;
+
+comment on function dead_letter is
+  'Ends a job as dead: it moves to dead_job, or into the dead letter queue of its queue, with '
+  'reason ''failed'' and the error, at most 8192 characters. Answers ''dead'', ''lost'' or '
+  '''gone'' as in ack. Errors: 22023.';
+
+-- dead_letter_many: ends many jobs as dead, each on its own merits.
+--
+-- Locks:  the rows, in id order; as _dead_letter_jobs.
+-- Raises: 22023 for arrays with nulls or of unequal length.
+create or replace function dead_letter_many(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
 volatile
 security definer
@@ -6125,45 +6240,351 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+#variable_conflict use_column
 declare
-  parent bigint;
-  ended job[];
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  done bigint[];
+  last_words text[];
 begin
-  if result is not null and cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-    raise exception 'result is too large'
-      using errcode = 'JQ007',
-        detail = format('job %s', job_id),
-        hint = 'It may have as many bytes as a payload of the queue. Store it elsewhere.';
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from dead_letter_many(job_ids[i:last], tokens[i:last], errors[i:last]) x;
+    end loop;
+    return;
   end if;
-  delete from job j
-  where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
-  returning j.parent_id, case
-    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), ''),
-      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
-    end
-  into parent, ended;
-  if found then
-    if num_nonnulls(parent, ended) > 0 then
-      if ended is null then
-        perform _record_link_outcome(array[job_id], 'acked', array[result]);
-      else
-        perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
-      end if;
-    end if;
-    return 'acked';
-  end if;
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
-  end if;
-  return _lost_or_gone(job_id);
+
+  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
+  into done, last_words
+  from (
+    select j.id, coalesce(errors[batch.places[width_bucket(j.id, batch.ids)]], 'failed') as error
+    from job j
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _dead_letter_jobs(done, 'failed', last_words);
+
+  return query
+  select u.ordinal, u.job_id,
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead' else _lost_or_gone(u.job_id) end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
 
-comment on function ack is
-  'Ends a job as done. result: any JSON value, kept if the queue keeps done jobs. Answers '
-  '''acked'' (the row is gone), ''lost'' (another claim holds the job or the lease ran out; '
-  'nothing changed) or ''gone'' (no such job any more). Errors: 22023, JQ007.';
+comment on function dead_letter_many is
+  'Ends many jobs as dead. errors has one element per job, a null one meaning ''failed''. Answers '
+  'one row per item in input order: (ordinal from 1, job_id, outcome as in dead_letter). A stale '
+  'item does not touch the others. Errors: 22023.';
+
+-- heartbeat: renews a lease: it then ends at now + extend, whatever was left of it.
+--
+-- Locks:  the job's row.
+-- Raises: 22023 for nulls and bad durations; JQ007 progress too large.
+create or replace function heartbeat(
+  job_id bigint,
+  token bigint,
+  extend interval default null,
+  progress jsonb default null,
+  out outcome text,
+  out lease_until timestamptz,
+  out observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+begin
+  select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
+  from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
+  if outcome = 'progress too large' then
+    raise exception 'progress is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'It may have 65536 bytes as JSON text.';
+  end if;
+end
+$$;
+
+comment on function heartbeat is
+  'Renews a lease, to end at now + extend (null: the job''s visibility timeout), whatever was left '
+  'of it. Answers outcome ''extended'', ''lost'' or ''gone'' as in ack, the new lease_until (null '
+  'unless extended) and observed_at, the database clock. A late heartbeat is lost. progress: any '
+  'JSON value up to 65536 bytes, shown by get_job; null leaves it. Errors: 22023, JQ007.';
+
+-- heartbeat_many: renews many leases, each on its own merits.
+--
+-- Locks:  the rows, in id order.
+-- Raises: 22023 for arrays with nulls or of unequal length, and for bad durations.
+-- Notes:  A HOT update: neither lease_until nor progress is in any index.
+create or replace function heartbeat_many(
+  job_ids bigint[],
+  tokens bigint[],
+  extends interval[] default null,
+  progresses jsonb[] default null
+)
+returns table (
+  ordinal bigint,
+  job_id bigint,
+  outcome text,
+  lease_until timestamptz,
+  observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  done bigint[];
+  ends timestamptz[];
+  too_large bigint[];
+begin
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
+  perform _check_lease('extend', e) from unnest(extends) e;
+  too_large := array(
+    select u.id from unnest(job_ids, progresses) u (id, progress)
+    where octet_length(u.progress::text) > 65536);
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
+      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  with updated as (
+    update job j
+    set lease_until = clock + coalesce(
+      _fixed_interval(extends[batch.places[width_bucket(j.id, batch.ids)]]),
+      j.visibility_timeout,
+      (select q.visibility_timeout from queue q where q.version = j.settings)),
+      progress = coalesce(
+        progresses[batch.places[width_bucket(j.id, batch.ids)]], j.progress)
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+      and j.id <> all (too_large)
+    returning j.id, j.lease_until
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
+  into done, ends
+  from updated u;
+
+  return query
+  select u.ordinal, u.job_id,
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+      when u.job_id = any (too_large) then 'progress too large'
+      else _lost_or_gone(u.job_id) end,
+    case when done[width_bucket(u.job_id, done)] = u.job_id
+      then ends[width_bucket(u.job_id, done)] end,
+    clock
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
+comment on function heartbeat_many is
+  'Renews many leases. extends has one element per job, a null one meaning the job''s visibility '
+  'timeout; progresses likewise, null leaving it as it is. Answers one row per item in input '
+  'order: (ordinal from 1, job_id, outcome, lease_until and observed_at as in heartbeat). A stale '
+  'item does not touch the others, nor one with progress above 65536 bytes: ''progress too '
+  'large'', not renewed. Errors: 22023.';
+
+-- release: gives a job back unrun, at no cost of an attempt; with a delay, a snooze.
+--
+-- Locks:  as release_many.
+-- Raises: 22023 for nulls and bad delays.
+create or replace function release(job_id bigint, token bigint, delay interval default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
+end
+$$;
+
+comment on function release is
+  'Gives a job back at no cost of an attempt, to run again at once or after delay: for shutdown '
+  'and snooze. Answers ''released'', ''lost'' or ''gone'' as in ack. Errors: 22023.';
+
+-- release_many: gives many jobs back at no cost of an attempt, each on its own merits.
+--
+-- Locks:  the rows, in id order; a producer's locks in their lanes (_register_producer).
+-- Raises: 22023 for arrays with nulls or of unequal length, and for bad delays.
+-- Notes:  The token stays: it fences, and never falls. Only the attempt is given back.
+create or replace function release_many(
+  job_ids bigint[],
+  tokens bigint[],
+  delays interval[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  stamp timestamptz;
+  done bigint[];
+begin
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)]);
+  perform _check_duration('delay', d) from unnest(delays) d;
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from release_many(job_ids[i:last], tokens[i:last], delays[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  stamp := _register_job_lanes(batch.ids);
+  with updated as (
+    update job j
+    set run_at = stamp
+        + coalesce(_fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]), '0'),
+      attempt = j.attempt - 1,
+      lease_until = null,
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case when j.turn is not null then 1 end,
+      worker = null
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+    returning j.id
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  perform _notify_job_queues(done);
+
+  return query
+  select u.ordinal, u.job_id,
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'released'
+      else _lost_or_gone(u.job_id) end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
+comment on function release_many is
+  'Gives many jobs back at no cost of an attempt. delays has one element per job, a null one '
+  'meaning at once. Answers one row per item in input order: (ordinal from 1, job_id, outcome as '
+  'in release). A stale item does not touch the others. Errors: 22023.';
+
+-- require_lease: goes on only if the caller still holds the lease, and lets nobody take it before
+-- the caller's transaction ends.
+--
+-- Locks:  the job's row until the transaction ends, against its removal and against claims and
+--         sweeps, which leave a locked row alone; not against heartbeats.
+-- Raises: JQ002 lease lost; JQ003 no such job; 22023 for nulls.
+-- Notes:  For effects and an ack that commit together: call it first, then write, then ack. The
+--         lease may run out meanwhile; the lock holds off sweeps and claims, but the ack is then
+--         'lost', so look at its answer, or extend the lease, here or in another session. If two
+--         sessions do this with one lease, one of them ends with 40P01 at its ack.
+create or replace function require_lease(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform
+  from job j
+  where j.id = require_lease.job_id
+    and j.token = require_lease.token
+    and j.lease_until > _now()
+  for key share;
+  if found then
+    return;
+  end if;
+  if _lost_or_gone(job_id) = 'gone' then
+    raise exception 'no such job'
+      using errcode = 'JQ003',
+        detail = format('job %s', job_id),
+        hint = 'It was finished, cancelled or died. Undo what was done for it.';
+  end if;
+  raise exception 'the lease is lost'
+    using errcode = 'JQ002',
+      detail = format('job %s, token %s', job_id, token),
+      hint = 'Another claim holds the job or the lease ran out. Undo what was done for it.';
+end
+$$;
+
+comment on function require_lease is
+  'Returns if the caller holds the job''s lease, and keeps it from others until the transaction '
+  'ends. Errors: JQ002 (another claim holds it, or it ran out), JQ003, 22023.';
+
+-- retry: gives a failed job back, to run again after a while; dead if this was its last attempt.
+--
+-- Locks:  as retry_many.
+-- Raises: 22023 for nulls and bad delays.
+create or replace function retry(
+  job_id bigint,
+  token bigint,
+  error text default null,
+  delay interval default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return (
+    select r.outcome
+    from retry_many(array[job_id], array[token], array[error], array[delay]) r
+  );
+end
+$$;
+
+comment on function retry is
+  'Gives a failed job back, to run again after delay, or after its own backoff if that is null. '
+  'error is kept, at most 8192 characters. Answers ''retried'', ''dead'' (that was the last '
+  'attempt: reason ''max attempts exceeded''), ''lost'' or ''gone'' as in ack. Errors: 22023.';
 
 -- retry_many: gives many failed jobs back, each on its own merits.
 --
@@ -6275,2900 +6696,6 @@ comment on function retry_many is
   'Gives many failed jobs back. errors and delays have one element per job, a null one meaning '
   'none and the job''s backoff. Answers one row per item in input order: (ordinal from 1, job_id, '
   'outcome as in retry). A stale item does not touch the others. Errors: 22023.';
-
--- retry: gives a failed job back, to run again after a while; dead if this was its last attempt.
---
--- Locks:  as retry_many.
--- Raises: 22023 for nulls and bad delays.
-create or replace function retry(
-  job_id bigint,
-  token bigint,
-  error text default null,
-  delay interval default null
-)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  return (
-    select r.outcome
-    from retry_many(array[job_id], array[token], array[error], array[delay]) r
-  );
-end
-$$;
-
-comment on function retry is
-  'Gives a failed job back, to run again after delay, or after its own backoff if that is null. '
-  'error is kept, at most 8192 characters. Answers ''retried'', ''dead'' (that was the last '
-  'attempt: reason ''max attempts exceeded''), ''lost'' or ''gone'' as in ack. Errors: 22023.';
-
--- dead_letter_many: ends many jobs as dead, each on its own merits.
---
--- Locks:  the rows, in id order; as _dead_letter_jobs.
--- Raises: 22023 for arrays with nulls or of unequal length.
-create or replace function dead_letter_many(
-  job_ids bigint[],
-  tokens bigint[],
-  errors text[] default null
-)
-returns table (ordinal bigint, job_id bigint, outcome text)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  done bigint[];
-  last_words text[];
-begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
-  batch := _sort_batch(job_ids);
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from dead_letter_many(job_ids[i:last], tokens[i:last], errors[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_words
-  from (
-    select j.id, coalesce(errors[batch.places[width_bucket(j.id, batch.ids)]], 'failed') as error
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _dead_letter_jobs(done, 'failed', last_words);
-
-  return query
-  select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead' else _lost_or_gone(u.job_id) end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
-end
-$$;
-
-comment on function dead_letter_many is
-  'Ends many jobs as dead. errors has one element per job, a null one meaning ''failed''. Answers '
-  'one row per item in input order: (ordinal from 1, job_id, outcome as in dead_letter). A stale '
-  'item does not touch the others. Errors: 22023.';
-
--- dead_letter: ends a job as dead, whatever attempts it has left.
---
--- Locks:  as dead_letter_many.
--- Raises: 22023 for nulls.
-create or replace function dead_letter(job_id bigint, token bigint, error text default 'failed')
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  return (select d.outcome from dead_letter_many(array[job_id], array[token], array[error]) d);
-end
-$$;
-
-comment on function dead_letter is
-  'Ends a job as dead: it moves to dead_job, or into the dead letter queue of its queue, with '
-  'reason ''failed'' and the error, at most 8192 characters. Answers ''dead'', ''lost'' or '
-  '''gone'' as in ack. Errors: 22023.';
-
--- release_many: gives many jobs back at no cost of an attempt, each on its own merits.
---
--- Locks:  the rows, in id order; a producer's locks in their lanes (_register_producer).
--- Raises: 22023 for arrays with nulls or of unequal length, and for bad delays.
--- Notes:  The token stays: it fences, and never falls. Only the attempt is given back.
-create or replace function release_many(
-  job_ids bigint[],
-  tokens bigint[],
-  delays interval[] default null
-)
-returns table (ordinal bigint, job_id bigint, outcome text)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  stamp timestamptz;
-  done bigint[];
-begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)]);
-  perform _check_duration('delay', d) from unnest(delays) d;
-  batch := _sort_batch(job_ids);
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from release_many(job_ids[i:last], tokens[i:last], delays[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]), '0'),
-      attempt = j.attempt - 1,
-      lease_until = null,
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then 1 end,
-      worker = null
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    returning j.id
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
-  perform _notify_job_queues(done);
-
-  return query
-  select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'released'
-      else _lost_or_gone(u.job_id) end
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
-end
-$$;
-
-comment on function release_many is
-  'Gives many jobs back at no cost of an attempt. delays has one element per job, a null one '
-  'meaning at once. Answers one row per item in input order: (ordinal from 1, job_id, outcome as '
-  'in release). A stale item does not touch the others. Errors: 22023.';
-
--- release: gives a job back unrun, at no cost of an attempt; with a delay, a snooze.
---
--- Locks:  as release_many.
--- Raises: 22023 for nulls and bad delays.
-create or replace function release(job_id bigint, token bigint, delay interval default null)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  return (select r.outcome from release_many(array[job_id], array[token], array[delay]) r);
-end
-$$;
-
-comment on function release is
-  'Gives a job back at no cost of an attempt, to run again at once or after delay: for shutdown '
-  'and snooze. Answers ''released'', ''lost'' or ''gone'' as in ack. Errors: 22023.';
-
--- heartbeat_many: renews many leases, each on its own merits.
---
--- Locks:  the rows, in id order.
--- Raises: 22023 for arrays with nulls or of unequal length, and for bad durations.
--- Notes:  A HOT update: neither lease_until nor progress is in any index.
-create or replace function heartbeat_many(
-  job_ids bigint[],
-  tokens bigint[],
-  extends interval[] default null,
-  progresses jsonb[] default null
-)
-returns table (
-  ordinal bigint,
-  job_id bigint,
-  outcome text,
-  lease_until timestamptz,
-  observed_at timestamptz
-)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  done bigint[];
-  ends timestamptz[];
-  too_large bigint[];
-begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
-  perform _check_lease('extend', e) from unnest(extends) e;
-  too_large := array(
-    select u.id from unnest(job_ids, progresses) u (id, progress)
-    where octet_length(u.progress::text) > 65536);
-  batch := _sort_batch(job_ids);
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
-      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  with updated as (
-    update job j
-    set lease_until = clock + coalesce(
-      _fixed_interval(extends[batch.places[width_bucket(j.id, batch.ids)]]),
-      j.visibility_timeout,
-      (select q.visibility_timeout from queue q where q.version = j.settings)),
-      progress = coalesce(
-        progresses[batch.places[width_bucket(j.id, batch.ids)]], j.progress)
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-      and j.id <> all (too_large)
-    returning j.id, j.lease_until
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
-  into done, ends
-  from updated u;
-
-  return query
-  select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
-      when u.job_id = any (too_large) then 'progress too large'
-      else _lost_or_gone(u.job_id) end,
-    case when done[width_bucket(u.job_id, done)] = u.job_id
-      then ends[width_bucket(u.job_id, done)] end,
-    clock
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
-end
-$$;
-
-comment on function heartbeat_many is
-  'Renews many leases. extends has one element per job, a null one meaning the job''s visibility '
-  'timeout; progresses likewise, null leaving it as it is. Answers one row per item in input '
-  'order: (ordinal from 1, job_id, outcome, lease_until and observed_at as in heartbeat). A stale '
-  'item does not touch the others, nor one with progress above 65536 bytes: ''progress too '
-  'large'', not renewed. Errors: 22023.';
-
--- heartbeat: renews a lease: it then ends at now + extend, whatever was left of it.
---
--- Locks:  the job's row.
--- Raises: 22023 for nulls and bad durations; JQ007 progress too large.
-create or replace function heartbeat(
-  job_id bigint,
-  token bigint,
-  extend interval default null,
-  progress jsonb default null,
-  out outcome text,
-  out lease_until timestamptz,
-  out observed_at timestamptz
-)
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_column
-begin
-  select h.outcome, h.lease_until, h.observed_at into outcome, lease_until, observed_at
-  from heartbeat_many(array[job_id], array[token], array[extend], array[progress]) h;
-  if outcome = 'progress too large' then
-    raise exception 'progress is too large'
-      using errcode = 'JQ007',
-        detail = format('job %s', job_id),
-        hint = 'It may have 65536 bytes as JSON text.';
-  end if;
-end
-$$;
-
-comment on function heartbeat is
-  'Renews a lease, to end at now + extend (null: the job''s visibility timeout), whatever was left '
-  'of it. Answers outcome ''extended'', ''lost'' or ''gone'' as in ack, the new lease_until (null '
-  'unless extended) and observed_at, the database clock. A late heartbeat is lost. progress: any '
-  'JSON value up to 65536 bytes, shown by get_job; null leaves it. Errors: 22023, JQ007.';
-
--- require_lease: goes on only if the caller still holds the lease, and lets nobody take it before
--- the caller's transaction ends.
---
--- Locks:  the job's row until the transaction ends, against its removal and against claims and
---         sweeps, which leave a locked row alone; not against heartbeats.
--- Raises: JQ002 lease lost; JQ003 no such job; 22023 for nulls.
--- Notes:  For effects and an ack that commit together: call it first, then write, then ack. The
---         lease may run out meanwhile; the lock holds off sweeps and claims, but the ack is then
---         'lost', so look at its answer, or extend the lease, here or in another session. If two
---         sessions do this with one lease, one of them ends with 40P01 at its ack.
-create or replace function require_lease(job_id bigint, token bigint)
-returns void
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
-  end if;
-  perform
-  from job j
-  where j.id = require_lease.job_id
-    and j.token = require_lease.token
-    and j.lease_until > _now()
-  for key share;
-  if found then
-    return;
-  end if;
-  if _lost_or_gone(job_id) = 'gone' then
-    raise exception 'no such job'
-      using errcode = 'JQ003',
-        detail = format('job %s', job_id),
-        hint = 'It was finished, cancelled or died. Undo what was done for it.';
-  end if;
-  raise exception 'the lease is lost'
-    using errcode = 'JQ002',
-      detail = format('job %s, token %s', job_id, token),
-      hint = 'Another claim holds the job or the lease ran out. Undo what was done for it.';
-end
-$$;
-
-comment on function require_lease is
-  'Returns if the caller holds the job''s lease, and keeps it from others until the transaction '
-  'ends. Errors: JQ002 (another claim holds it, or it ran out), JQ003, 22023.';
-
--- child_results: what has become of a job's children, for the run that it has once all have ended.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  Kept until the job ends itself, whatever history the children's queues keep, and longer
---         if it dies: a redrive finds them again.
-create or replace function child_results(job_id bigint)
-returns table (child_id bigint, outcome text, result jsonb, error text)
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  if child_results.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  return query
-  select l.on_id, l.outcome, l.result, l.error
-  from link l
-  where l.job_id = child_results.job_id and l.child
-  order by l.on_id;
-end
-$$;
-
-comment on function child_results is
-  'The children of a job in the order of their ids, one row each: (child_id, outcome acked, dead '
-  'or cancelled, null while it lives; result of its ack; error it died of). No rows if it has '
-  'none, or has ended. Errors: 22023.';
-
--- _next_tick: the first tick after an instant, of a cron expression or of an interval.
--- times: what _parse_cron answers; null with every.
---
--- Locks:  none.
--- Raises: nothing; the time zone is known.
--- Notes:  Infinity for never, so that whoever waits for it waits.
-create or replace function _next_tick(
-  times bigint[],
-  every interval,
-  timezone text,
-  after timestamptz
-)
-returns timestamptz
-language sql
-stable
-return coalesce(
-  case when every is null then _cron_next_in_zone(times, timezone, after)
-    else date_bin(every, after, 'epoch') + every end,
-  'infinity');
-
-comment on function _next_tick is
-  'First tick after an instant, of a parsed cron expression or an interval; infinity: never. '
-  'Private.';
-
--- _latest_tick: the last tick that is not after `until`, known that `tick` is one that is not.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Halves the span again and again: after a month away, a schedule of each minute has missed
---         43,000 ticks, and is here 16 steps from the last.
-create or replace function _latest_tick(
-  times bigint[],
-  every interval,
-  timezone text,
-  tick timestamptz,
-  until timestamptz
-)
-returns timestamptz
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  beyond timestamptz := until;
-  middle timestamptz;
-  following timestamptz := _next_tick(times, every, timezone, tick);
-begin
-  while following <= until loop
-    tick := following;
-    middle := tick + (beyond - tick) / 2;
-    following := _next_tick(times, every, timezone, middle);
-    if following > until then
-      beyond := middle;
-      following := _next_tick(times, every, timezone, tick);
-    end if;
-  end loop;
-  return tick;
-end
-$$;
-
-comment on function _latest_tick is 'Last tick up to an instant, from an earlier one on. Private.';
-
--- _check_times: refuses what does not say when something is to run, and what says so twice.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  PostgreSQL takes more for a time zone than it should be here: CET and EST, which are
---         abbreviations to it and know no summer, and any word with a number as in 'Berlin/Mitte7'.
---         So a zone is UTC, or a name with a slash and without digits, Etc/GMT+5 excepted. To
---         look it up in pg_timezone_names takes 50 ms.
-create or replace function _check_times(cron text, every interval, timezone text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if num_nonnulls(cron, every) <> 1 then
-    raise exception 'either cron or every must be given'
-      using errcode = '22023',
-        hint = 'For times of the day cron => ''0 8 * * mon-fri'', else every => ''90 min''.';
-  end if;
-  if cron is not null then
-    perform _parse_cron(cron);
-  elsif not coalesce(every >= interval '1 second' and date_part('epoch', every) >= 1, false) then
-    raise exception 'every must be at least one second'
-      using errcode = '22023', detail = format('every = %s', every);
-  end if;
-  perform _check_duration('every', every);
-  if timezone is null then
-    return;
-  end if;
-  if every is not null then
-    raise exception 'timezone goes with cron'
-      using errcode = '22023',
-        hint = 'every counts from 1970-01-01 UTC, in any zone. For a time of the day use cron.';
-  end if;
-  begin
-    if timezone = 'UTC' or timezone ~ '^([A-Za-z_-]+/[A-Za-z_/-]+|Etc/GMT[+-][0-9]{1,2})$' then
-      perform timestamptz 'epoch' at time zone timezone;
-      return;
-    end if;
-  exception when invalid_parameter_value then
-    null;
-  end;
-  raise exception 'no such time zone'
-    using errcode = '22023',
-      detail = format('timezone "%s"', left(timezone, 200)),
-      hint = 'It is UTC or an IANA name such as Europe/Berlin; select name from pg_timezone_names.';
-end
-$$;
-
-comment on function _check_times is
-  'Refuses (22023) a cron expression, interval or time zone that is none. Private.';
-
--- next_runs: when a schedule would run: a look ahead that changes nothing.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function next_runs(
-  cron text default null,
-  every interval default null,
-  timezone text default null,
-  n integer default 10,
-  after timestamptz default null
-)
-returns table (run_at timestamptz)
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  times bigint[];
-begin
-  perform _check_times(cron, every, timezone);
-  if not coalesce(n between 0 and 1000, false) then
-    raise exception 'n is out of range'
-      using errcode = '22023', detail = format('n = %s', n), hint = 'It is 0 to 1000.';
-  end if;
-  after := coalesce(after, _now());
-  if not after between '1970-01-01 00:00+00' and '9999-12-31 00:00+00' then
-    raise exception 'after is out of range'
-      using errcode = '22023',
-        detail = format('after = %s', after),
-        hint = 'It is an instant of the years 1970 to 9999.';
-  end if;
-  times := _parse_cron(cron);
-  for i in 1..n loop
-    after := _next_tick(times, _fixed_interval(every), coalesce(timezone, 'UTC'), after);
-    exit when after = 'infinity';
-    run_at := after;
-    return next;
-  end loop;
-end
-$$;
-
-comment on function next_runs is
-  'When a schedule with these times would run: the first n instants (0 to 1000) after another, or '
-  'after now; none if never. cron: five fields, minute, hour, day of month, month, day of week, '
-  'with lists, ranges, steps and names; or @hourly, @daily, @weekly, @monthly, @yearly. If both '
-  'fields for days are restricted, one is enough. timezone: an IANA name, default UTC. Or every: '
-  'an interval, counted from 1970-01-01 UTC. Errors: 22023.';
-
--- _tick_headers: what a job of a schedule has for headers: its own, the schedule, and the tick.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The tick in UTC and ISO 8601, whatever the session's time zone.
-create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
-returns jsonb
-language sql
-stable
-return coalesce(headers, '{}') || jsonb_build_object(
-  'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
-
-comment on function _tick_headers is 'Headers of a job that a schedule makes. Private.';
-
--- _check_schedule: refuses a name of a schedule, or a policy, that cannot be; null means not given.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_schedule(
-  name text,
-  misfire text,
-  misfire_window interval,
-  overlap text
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if not coalesce(octet_length(name) between 1 and 200, false) then
-    raise exception 'name must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if misfire not in ('skip', 'one', 'all') then
-    raise exception 'unknown misfire'
-      using errcode = '22023',
-        detail = format('misfire = "%s"', left(misfire, 200)),
-        hint = 'It is skip, one or all: what becomes of ticks that were missed.';
-  end if;
-  perform _check_duration('misfire_window', misfire_window);
-  if misfire_window < interval '1 second' then
-    raise exception 'misfire_window must be at least one second'
-      using errcode = '22023', detail = format('misfire_window = %s', misfire_window);
-  end if;
-  if overlap not in ('allow', 'skip') then
-    raise exception 'unknown overlap'
-      using errcode = '22023',
-        detail = format('overlap = "%s"', left(overlap, 200)),
-        hint = 'It is allow or skip: what a tick does while the job before is not finished.';
-  end if;
-end
-$$;
-
-comment on function _check_schedule is
-  'Refuses an impossible name, misfire, misfire_window or overlap (22023). Private.';
-
--- schedule: makes jobs by the clock from now on; a schedule of that name is changed to this.
---
--- Locks:  the schedule's row, if anything changes: a tick that is making its job is waited for.
--- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
---         40001 above READ COMMITTED, if another has changed it since the snapshot.
--- Notes:  It says all there is: what is left out goes back to its default. Only a pause stays. So a
---         deployment may call it each time: if nothing is new, nothing is locked or written.
---         With the same times the next tick stays, also one that is late. New times count from
---         now, or from a tick that is late; never from before one that has been dealt with.
-create or replace function schedule(
-  name text,
-  queue text,
-  cron text default null,
-  every interval default null,
-  payload jsonb default '{}',
-  timezone text default null,
-  misfire text default null,
-  misfire_window interval default null,
-  overlap text default null,
-  priority integer default null,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  expires_in interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  group_key text default null,
-  dedup_key text default null,
-  headers jsonb default null,
-  options jsonb default '{}'
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-  before schedule;
-  made schedule;
-begin
-  perform _check_caller('schedule');
-  perform _check_schedule(name, misfire, misfire_window, overlap);
-  perform _check_times(cron, every, timezone);
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  perform _check_job(
-    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
-  perform _check_group(group_key);
-  perform _check_dedup(dedup_key, null, null, null, timed => false);
-  if target.policy <> 'standard' then
-    perform _apply_policy(target, null, null, dedup_key, group_key);
-  end if;
-  perform _check_options(options);
-
-  select * into before from schedule s where s.name = schedule.name collate "C";
-  made := before;
-  made.name := name;
-  made.queue := queue;
-  made.cron := cron;
-  made.times := _parse_cron(cron);
-  made.every := _fixed_interval(every);
-  made.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  made.misfire := coalesce(misfire, 'one');
-  made.misfire_window := coalesce(
-    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
-  made.overlap := coalesce(overlap, 'allow');
-  made.priority := coalesce(priority, 0);
-  made.max_attempts := max_attempts;
-  made.visibility_timeout := _fixed_interval(visibility_timeout);
-  made.expires_in := _fixed_interval(expires_in);
-  made.retry_backoff := retry_backoff;
-  made.retry_factor := retry_factor;
-  made.retry_delay := _fixed_interval(retry_delay);
-  made.retry_max_delay := _fixed_interval(retry_max_delay);
-  made.retry_jitter := retry_jitter;
-  made.group_key := group_key;
-  made.dedup_key := dedup_key;
-  made.headers := headers;
-  made.payload := payload;
-  if made is not distinct from before then
-    return false;
-  end if;
-  if _next_tick(made.times, made.every, made.timezone, clock) = 'infinity' then
-    raise exception 'the schedule would never run'
-      using errcode = '22023',
-        detail = format('cron "%s"', left(cron, 200)),
-        hint = 'No month has such a day.';
-  end if;
-
-  loop
-    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
-    made.paused := coalesce(before.paused, false);
-    made.last_run_at := before.last_run_at;
-    made.last_job_id := before.last_job_id;
-    made.last_skip_at := before.last_skip_at;
-    made.tick_at := case
-      when made.paused
-        or (before.cron, before.every, before.timezone)
-          is not distinct from (made.cron, made.every, made.timezone)
-        then before.tick_at
-      else _next_tick(made.times, made.every, made.timezone, greatest(
-        before.last_run_at, before.last_skip_at,
-        least(clock, before.tick_at - interval '1 microsecond')))
-    end;
-    made.due_at := made.tick_at;
-    made.last_error := null;
-    made.changed_at := clock;
-    insert into schedule values (made.*) on conflict do nothing;
-    exit when found;
-  end loop;
-  if made.tick_at < clock + interval '1 minute' then
-    perform _notify_if_idle(target.id);
-  end if;
-  return true;
-end
-$$;
-
-comment on function schedule is
-  'Makes a job in a queue at each tick, under a name; a schedule of that name is changed to this. '
-  'Either cron, five fields (minute, hour, day of month, month, day of week) or @hourly, @daily, '
-  '@weekly, @monthly, @yearly, in timezone, an IANA name, default UTC; or every, an interval of at '
-  'least 1 s, counted from 1970-01-01 UTC. Jobs have the payload, and in their headers '
-  '{"schedule": name, "tick": instant}; priority and the other options as in enqueue. misfire: of '
-  'ticks that were missed run the last one (one, the default), each (all), or none (skip); none '
-  'that is later than misfire_window, default 2 min with skip, else unlimited. overlap: whether '
-  'a tick makes a job while the one before is not finished, allow (the default) or skip. Answers '
-  'whether anything changed. Errors: JQ001, JQ005, JQ007, 22023.';
-
--- _find_schedule: a schedule by its name, to be changed.
---
--- Locks:  its row: a tick that is just making its job is waited for.
--- Raises: 22023 if there is none.
-create or replace function _find_schedule(name text)
-returns schedule
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  found_schedule schedule;
-begin
-  select * into found_schedule
-  from schedule s where s.name = _find_schedule.name collate "C"
-  for update;
-  if not found then
-    raise exception 'no such schedule'
-      using errcode = '22023',
-        detail = format('schedule "%s"', left(name, 200)),
-        hint = 'The view schedules lists them.';
-  end if;
-  return found_schedule;
-end
-$$;
-
-comment on function _find_schedule is
-  'The schedule with that name, locked; 22023 if there is none. Private.';
-
--- pause_schedule: no more jobs by this schedule, until resume_schedule.
---
--- Locks:  as _find_schedule.
--- Raises: 22023 no such schedule.
--- Notes:  Stored: it outlives restarts, and calls of schedule.
-create or replace function pause_schedule(name text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target constant schedule := _find_schedule(name);
-begin
-  perform _check_caller('pause_schedule');
-  update schedule s
-  set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  where s.name = target.name and not s.paused;
-  return found;
-end
-$$;
-
-comment on function pause_schedule is
-  'A schedule makes no jobs from now on; those it made go on. Answers false if it was paused '
-  'already. Errors: 22023.';
-
--- resume_schedule: a paused schedule makes jobs again, from its next tick on.
---
--- Locks:  as _find_schedule.
--- Raises: 22023 no such schedule.
--- Notes:  What fell into the pause was not missed, whatever misfire says.
-create or replace function resume_schedule(name text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target constant schedule := _find_schedule(name);
-  tick timestamptz;
-begin
-  perform _check_caller('resume_schedule');
-  if not target.paused then
-    return false;
-  end if;
-  tick := _next_tick(target.times, target.every, target.timezone,
-    greatest(_now(), target.last_run_at, target.last_skip_at));
-  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
-  return true;
-end
-$$;
-
-comment on function resume_schedule is
-  'Ends a pause_schedule: jobs come again from the next tick on. Answers false if there was no '
-  'pause. Errors: 22023.';
-
--- unschedule: removes a schedule. The jobs that it made stay.
---
--- Locks:  the schedule's row: a tick that is just making its job is waited for.
--- Raises: 22023 for null.
-create or replace function unschedule(name text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  perform _check_caller('unschedule');
-  if name is null then
-    raise exception 'name must not be null' using errcode = '22023';
-  end if;
-  delete from schedule s where s.name = unschedule.name collate "C";
-  return found;
-end
-$$;
-
-comment on function unschedule is
-  'Removes a schedule; the jobs that it made stay. Answers false if there was none. Errors: 22023.';
-
--- _fire_schedule: makes the jobs of a schedule whose tick has come, at most n, and moves it on.
---
--- Locks:  the schedule's row, which the caller has locked already; as enqueue.
--- Raises: as enqueue, and nothing is done.
--- Notes:  Of several ticks the last one runs, and with misfire `all` each. A job gets the tick's
---         instant as run_at: it may be made just before. Another that has its dedup_key may leave
---         no room for it, as may the queue's policy. What stands in the way of one tick does so for
---         all that are due: they are left out together.
-create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  due schedule := locked;
-  full_up boolean := due.overlap = 'skip'
-    and exists (select from job j where j.id = due.last_job_id);
-  tick timestamptz := due.tick_at;
-  following timestamptz;
-  entered record;
-  made bigint := 0::bigint;
-begin
-  if tick < until - due.misfire_window then
-    tick := _next_tick(
-      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
-  end if;
-  while tick <= until and made < n loop
-    following := _next_tick(due.times, due.every, due.timezone, tick);
-    if following <= until and (due.misfire <> 'all' or full_up) then
-      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
-      following := _next_tick(due.times, due.every, due.timezone, tick);
-    end if;
-    if not full_up then
-      entered := enqueue(
-        due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-        visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-        retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-        retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-        retry_jitter => due.retry_jitter, group_key => due.group_key,
-        dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick));
-    end if;
-    if full_up or entered.outcome = 'existing' then
-      due.last_skip_at := tick;
-      full_up := true;
-    else
-      due.last_run_at := tick;
-      due.last_job_id := entered.job_id;
-      made := made + 1;
-      full_up := due.overlap = 'skip';
-    end if;
-    tick := following;
-  end loop;
-  update schedule s
-  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
-    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
-  where s.name = due.name;
-  return made;
-end
-$$;
-
-comment on function _fire_schedule is
-  'Makes the jobs of a schedule''s ticks up to an instant; answers how many. Private.';
-
--- _fire_schedules: makes the jobs of schedules whose tick has come: those of a queue, or all.
---
--- Locks:  their rows, skipping those that others hold: somebody is just making these jobs.
--- Raises: nothing: what goes wrong with a schedule is written into its row, and it is tried again a
---         minute later. Claims call this.
--- Notes:  Ticks of the next 50 ms count as well: for so long a claim may not look again
---         (_maintain_queue). Only under READ COMMITTED, where a row that another has moved on meanwhile
---         is seen as it is now.
---         In a queue with a policy a job may have to wait for a producer that is open. Claims wait
---         for nobody: then the tick is left to the next look.
-create or replace function _fire_schedules(n integer, queue_id bigint default null)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '20 ms'
-as $$
-declare
-  until constant timestamptz := _now() + interval '50 ms';
-  due schedule;
-  made bigint := 0::bigint;
-  detail text;
-begin
-  for due in
-    select s.*
-    from schedule s
-    where s.due_at <= until
-      and s.queue = any (array(
-        select q.name from queue q where q.id = _fire_schedules.queue_id and q.current
-        union all
-        select distinct a.queue from schedule a where _fire_schedules.queue_id is null))
-    order by s.due_at
-    limit n
-    for update of s skip locked
-  loop
-    exit when made >= n;
-    begin
-      made := made + _fire_schedule(due, until, n - made::integer);
-    exception
-    when lock_not_available then
-      null;
-    when others then
-      get stacked diagnostics detail = pg_exception_detail;
-      update schedule s
-      set due_at = until + interval '1 minute',
-        last_error = left(concat_ws(': ', sqlerrm, nullif(detail, '')), 8192)
-      where s.name = due.name;
-    end;
-  end loop;
-  return made;
-end
-$$;
-
-comment on function _fire_schedules is
-  'Makes at most n jobs of schedules that are due, of one queue or of all; answers how many. '
-  'Private.';
-
--- _next_due: when the next schedule of a queue makes a job; null if none does, or it is paused.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _next_due(target queue)
-returns timestamptz
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select s.due_at
-    from schedule s
-    where s.queue = target.name and s.due_at < 'infinity' and not target.paused
-    order by s.due_at
-    limit 1);
-end
-$$;
-
-comment on function _next_due is 'When the next schedule of a queue is due; null: never. Private.';
-
--- _schedule_findings: what doctor says about schedules.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _schedule_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'error', 'schedule fails', format('schedule "%s"', s.name),
-    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'Its tick waits, and is tried again each minute. Mend the cause, or unschedule it.'
-  from schedule s
-  where s.last_error is not null
-    or not exists (select from queue q where q.name = s.queue and q.current);
-
-  return query
-  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
-    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
-  from schedule s
-  where s.due_at < clock - interval '2 minutes'
-  group by s.queue;
-end
-$$;
-
-comment on function _schedule_findings is 'Findings about schedules, for doctor. Private.';
-
--- _check_topic: refuses what cannot be a topic.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_topic(topic text)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if topic is null then
-    raise exception 'topic must not be null' using errcode = '22023';
-  end if;
-  if octet_length(topic) > 255
-    or topic collate "C" !~ '^[A-Za-z0-9_:/-]+([.][A-Za-z0-9_:/-]+)*$'
-  then
-    raise exception 'topic is not valid'
-      using errcode = '22023',
-        detail = format('topic "%s"', left(topic, 300)),
-        hint = 'It is words of ASCII letters, digits and _ - : / with a dot between, such as '
-          'orders.eu.paid, 255 bytes at most.';
-  end if;
-end
-$$;
-
-comment on function _check_topic is 'Refuses an invalid topic (22023). Private.';
-
--- _check_pattern: refuses what cannot be a pattern of topics.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_pattern(pattern text)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if pattern is null then
-    raise exception 'pattern must not be null' using errcode = '22023';
-  end if;
-  if octet_length(pattern) > 255
-    or pattern collate "C" !~ '^([A-Za-z0-9_:/-]+|[*#])([.]([A-Za-z0-9_:/-]+|[*#]))*$'
-  then
-    raise exception 'pattern is not valid'
-      using errcode = '22023',
-        detail = format('pattern "%s"', left(pattern, 300)),
-        hint = 'It is words as in a topic with a dot between, 255 bytes at most. In place of a '
-          'word, * stands for one word and # for any number of them: orders.*.paid, orders.#';
-  end if;
-end
-$$;
-
-comment on function _check_pattern is 'Refuses an invalid pattern of topics (22023). Private.';
-
--- _routes: the subscriptions whose pattern a topic matches.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Follows the topic word by word down the tree of patterns that the index is. `begun` is
---         the beginning of a pattern that has matched the words before `place`; it goes on with the
---         next word, with * in its place, with # at no cost, and after a # with any word passed
---         over. Beginnings that no pattern has are left at once. So the cost grows with the words
---         and not with the subscriptions: 0.2 ms among 10,000 patterns, where trying each as a
---         regular expression took 370.
-create or replace function _routes(topic text)
-returns table (queue_id bigint, pattern text)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  words constant text[] := string_to_array(topic, '.');
-  ending constant integer := cardinality(words) + 1;
-begin
-  return query
-  with recursive way (begun, place) as (
-    select '' collate "C", 1
-    union
-    select n.begun, n.place
-    from way w
-    cross join lateral (
-      values
-        (w.begun || words[w.place] collate "C" || '.', w.place + 1),
-        (w.begun || '*.', w.place + 1),
-        (w.begun || '#.', w.place),
-        (case when right(w.begun, 2) = '#.' then w.begun end, w.place + 1)
-    ) n (begun, place)
-    where n.place <= ending
-      and exists (
-        select from subscription s
-        where s.pattern || '.' >= n.begun and s.pattern || '.' < left(n.begun, -1) || '/'
-        order by s.pattern || '.'
-        offset 0)
-  )
-  select s.queue_id, s.pattern
-  from way w
-  cross join lateral (
-    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.begun offset 0
-  ) s
-  where w.place = ending;
-end
-$$;
-
-comment on function _routes is 'The subscriptions whose pattern the topic matches. Private.';
-
--- subscribe: lets a queue have a job for everything that is published under matching topics.
---
--- Locks:  as _lock_queue_table; the queue's row, so that an old snapshot cannot subscribe a queue that
---         is gone.
--- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern; 40001 above READ COMMITTED if
---         another transaction has just changed the queue or its subscriptions.
-create or replace function subscribe(pattern text, queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('subscribe');
-  perform _check_pattern(pattern);
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  perform from queue q where q.version = target.version for share;
-  insert into subscription (queue_id, pattern, created_at)
-  values (target.id, subscribe.pattern, _now())
-  on conflict do nothing;
-  return found;
-end
-$$;
-
-comment on function subscribe is
-  'Lets a queue have a job for everything that is published under a topic that matches the '
-  'pattern. Words as in a topic, with dots between; * stands for exactly one word, # for any '
-  'number of them, none included. Answers false if the queue had this pattern already. Errors: '
-  'JQ001, 22023; 40001 above READ COMMITTED if another transaction has just changed the queue.';
-
--- unsubscribe: takes a pattern back from a queue.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern.
--- Notes:  Jobs that the queue has already stay.
-create or replace function unsubscribe(pattern text, queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('unsubscribe');
-  perform _check_pattern(pattern);
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  delete from subscription s
-  where s.queue_id = target.id and s.pattern = unsubscribe.pattern collate "C";
-  return found;
-end
-$$;
-
-comment on function unsubscribe is
-  'Takes a pattern back from a queue, word for word as it was given to subscribe; jobs that are '
-  'there stay. Answers false if the queue had it not. Errors: JQ001, 22023.';
-
--- publish: puts a job into each queue that has subscribed to a topic, in the caller's transaction:
--- into all of them or, if that rolls back, into none.
---
--- Locks:  as enqueue, queue by queue in the order of their ids.
--- Raises: as enqueue, before anything is inserted; 22023 for a bad topic; JQ004 if `strict` and
---         nobody listens.
--- Notes:  Who listens is looked up once, and the usual call makes all jobs in one statement. A
---         queue that is dropped meanwhile gets its job all the same, as from enqueue, and sweep
---         puts it among the dead. With a dedup_key, or where a queue has a policy, enqueue has to
---         decide, queue by queue; while one is waited for, another may be dropped: then all is
---         undone and routed again. That costs a subtransaction.
-create or replace function publish(
-  topic text,
-  payload jsonb default '{}',
-  priority integer default 0,
-  delay interval default null,
-  run_at timestamptz default null,
-  group_key text default null,
-  headers jsonb default null,
-  dedup_key text default null,
-  dedup_mode text default null,
-  dedup_for interval default null,
-  dedup_max_wait interval default null,
-  expires_in interval default null,
-  strict boolean default false,
-  options jsonb default '{}'
-)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  targets queue[];
-  target queue;
-  lane bigint;
-  clock timestamptz;
-begin
-  perform _check_topic(topic);
-  perform _check_options(options);
-  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-    timed => num_nonnulls(delay, run_at) > 0);
-  perform _check_group(group_key);
-  perform _check_duration('expires_in', expires_in);
-  if strict is null then
-    raise exception 'strict must not be null' using errcode = '22023';
-  end if;
-  priority := coalesce(priority, 0);
-  headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
-
-  loop
-    targets := array(
-      select q
-      from queue q
-      where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
-      order by q.id);
-    -- What the strictest accepts all do; and a fault is one even if nobody listens.
-    select * into target from unnest(targets) t order by t.max_payload limit 1;
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    if strict and cardinality(targets) = 0 then
-      raise exception 'no queue has subscribed to the topic'
-        using errcode = 'JQ004',
-          detail = format('topic "%s"', topic),
-          hint = 'Let one subscribe, or publish without strict.';
-    end if;
-    exit when dedup_key is null
-      and not exists (select from unnest(targets) t where t.policy <> 'standard');
-    begin
-      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
-        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
-        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
-        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
-        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
-        headers => headers)
-      from unnest(targets) t;
-      return cardinality(targets)::bigint;
-    exception when sqlstate 'JQ001' then
-      -- Dropped meanwhile.
-    end;
-  end loop;
-
-  foreach target in array targets loop
-    lane := (target.id << 16) + priority + 32768;
-    clock := _register_producer(lane);
-    if priority <> 0 or group_key is not null then
-      perform _add_lane(lane, ordered => group_key is not null);
-    end if;
-  end loop;
-  run_at := case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-    headers, payload
-  )
-  select (t.id << 16) + priority + 32768, run_at, clock, t.version,
-    case when group_key is not null then 0 end,
-    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
-    headers, payload
-  from unnest(targets) t;
-  if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(t.id) from unnest(targets) t;
-  end if;
-  return cardinality(targets)::bigint;
-end
-$$;
-
-comment on function publish is
-  'Puts a job into each queue that has a subscription matching the topic, one however many match, '
-  'all in the caller''s transaction. Answers how many queues have it: 0 if nobody listens, or '
-  'JQ004 with strict. The headers get {"topic": topic} unless they have that key. A dedup_key '
-  'counts in each queue for itself, as in enqueue; one that holds it already is counted too. '
-  'Where a queue has a policy, this goes before group_key, and singleton before dedup_mode. '
-  'Attempts and retries are those of each queue. Errors: as enqueue, JQ004, 22023.';
-
--- test_routing: which queues would get a job published under a topic, and by which patterns.
---
--- Locks:  none.
--- Raises: 22023 for a bad topic.
-create or replace function test_routing(topic text)
-returns table (queue text, pattern text)
-language plpgsql
-stable
-security definer
-set search_path from current
-as $$
-#variable_conflict use_column
-begin
-  perform _check_topic(topic);
-  return query
-  select q.name, r.pattern
-  from _routes(topic) r
-  join queue q on q.id = r.queue_id and q.current
-  order by q.name, r.pattern;
-end
-$$;
-
-comment on function test_routing is
-  'Which queues would get a job published under the topic, and by which patterns: one row for '
-  'each (queue, pattern). Publishes nothing. Errors: 22023.';
-
--- _lock_dead_jobs: the dead jobs that redrive and discard_dead are about, locked.
---
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
---         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
--- Notes:  A dropped queue can be named too, as long as no other has its name: its dead are still
---         there to be discarded.
---         Those that died in one instant come in no order: sorting them by id read all of them.
-create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids bigint[];
-  target bigint;
-  missing bigint;
-begin
-  if num_nonnulls(dead_ids, queue) <> 1 then
-    raise exception 'give either dead_ids or queue' using errcode = '22023';
-  end if;
-  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
-    raise exception 'dead_ids must not hold nulls' using errcode = '22023';
-  end if;
-  if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
-  end if;
-  if n is not null and queue is null then
-    raise exception 'n is for a whole queue' using errcode = '22023';
-  end if;
-  if queue is not null then
-    select q.id into target
-    from queue q
-    where q.name = _lock_dead_jobs.queue collate "C"
-    order by q.current desc, q.version desc
-    limit 1;
-    if not found then
-      perform _find_queue(queue);
-    end if;
-    select coalesce(array_agg(x.id order by x.id), '{}') into ids
-    from (
-      select d.id
-      from dead_job d
-      where d.queue_id = target
-      order by d.dead_at
-      limit n
-      for update skip locked
-    ) x;
-    return ids;
-  end if;
-  select coalesce(array_agg(x.id), '{}') into ids
-  from (
-    select d.id from dead_job d where d.id = any (dead_ids) order by d.id for update
-  ) x;
-  select * into missing from (select unnest(dead_ids) except select unnest(ids)) u limit 1;
-  if found then
-    raise exception 'no such dead job'
-      using errcode = 'JQ003',
-        detail = format('job %s', missing),
-        hint = 'It never died, or was redriven, discarded or purged meanwhile. Nothing was done.';
-  end if;
-  return ids;
-end
-$$;
-
-comment on function _lock_dead_jobs is
-  'Ids of the named dead jobs, or of the first n of a queue, locked, ascending. Private.';
-
--- _dead_tree_ids: dead jobs, and all that belong to their trees as far as these are dead: from the
--- highest dead ancestor down. The given ones come first.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Without orphans those are left out whose tree hangs from a job that is gone.
-create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  family bigint[];
-begin
-  if not exists (
-    select from dead_job d where d.id = any (ids) and num_nonnulls(d.linked, d.parent_id) > 0)
-  then
-    return ids;
-  end if;
-  family := array(
-    with recursive up (id, parent_id) as (
-      select d.id, d.parent_id from dead_job d where d.id = any (ids)
-      union
-      select d.id, d.parent_id
-      from up u
-      cross join lateral (
-        select x.id, x.parent_id from dead_job x where x.id = u.parent_id offset 0
-      ) d
-    ), down (id) as (
-      select u.id
-      from up u
-      where not exists (select from dead_job d where d.id = u.parent_id offset 0)
-        and (orphans or u.parent_id is null
-          or exists (select from job j where j.id = u.parent_id offset 0))
-      union
-      select d.id
-      from down t
-      cross join lateral (
-        select x.on_id from link x where x.job_id = t.id and x.child offset 0
-      ) l
-      cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
-    )
-    select d.id from down d order by d.id);
-  return case when orphans then ids || array(select unnest(family) except select unnest(ids))
-    else family end;
-end
-$$;
-
-comment on function _dead_tree_ids is 'Dead jobs and what is dead of their trees. Private.';
-
--- _lock_dead_trees: dead jobs of a queue that are locked already, with their families, ascending;
--- without those that cannot come back whole.
---
--- Locks:  the dead rows, skipping those that others hold: they are redriving the same tree.
--- Raises: nothing.
-create or replace function _lock_dead_trees(ids bigint[])
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  family constant bigint[] := _dead_tree_ids(ids, orphans => false);
-  locked bigint[];
-begin
-  if family = ids then
-    return ids;
-  end if;
-  locked := array(
-    select d.id from dead_job d where d.id = any (family) order by d.id for update skip locked);
-  return array(
-    select d.id
-    from dead_job d
-    where d.id = any (locked)
-      and coalesce(d.tree_id, d.id) <> all (array(
-        select coalesce(x.tree_id, x.id)
-        from dead_job x
-        where x.id = any (array(select unnest(family) except select unnest(locked)))))
-    order by d.id);
-end
-$$;
-
-comment on function _lock_dead_trees is 'Dead jobs with their families, if all can be had. Private.';
-
--- redrive: brings dead jobs back to life, under their old ids, with all their attempts before them.
---
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. A
---         producer's locks in their lanes (_register_producer). As _restore_links.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0, n
---         without a queue and dry_run null; JQ001 no such queue, or the queue of a job is gone;
---         JQ003 if one of dead_ids is not dead, or its parent has ended.
--- Notes:  All or none. A tree comes back whole, as far as it is dead, whichever member is named; of
---         a whole queue only trees whose parent has not ended. The token goes on from where it was,
---         so a worker that still holds the old lease stays locked out. The dedup key is dropped:
---         somebody else may hold it by now. Expiry counts anew from now. In its group a job has its
---         old place in the line.
-create or replace function redrive(
-  dead_ids bigint[] default null,
-  queue text default null,
-  n integer default null,
-  dry_run boolean default false
-)
-returns table (ordinal bigint, job_id bigint, outcome text)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
-  ids bigint[];
-  id_in_question bigint;
-  lane bigint;
-  ordered boolean;
-  linked boolean;
-  stamp timestamptz := _now();
-begin
-  perform _check_caller('redrive');
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
-  ids := _lock_dead_jobs(wanted, queue, n);
-  if queue is not null then
-    ids := _lock_dead_trees(ids);
-  end if;
-  select x.id into id_in_question
-  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
-  where not exists (select from queue q where q.id = x.queue_id and q.current)
-  order by x.id
-  limit 1;
-  if found then
-    raise exception 'the queue of a job is gone'
-      using errcode = 'JQ001',
-        detail = format('job %s', id_in_question),
-        hint = 'Discard it, or enqueue its payload into another queue.';
-  end if;
-
-  if not dry_run then
-    for lane, ordered, linked in
-      select (d.queue_id << 16) + d.priority + 32768, bool_or(d.group_key is not null),
-        coalesce(bool_or(d.linked), false)
-      from dead_job d where d.id = any (ids) group by 1 order by 1
-    loop
-      stamp := _register_producer(lane);
-      perform _add_lane(lane, ordered, linked);
-    end loop;
-    with removed as (
-      delete from dead_job d where d.id = any (ids) returning d.*
-    ), unblocked as (
-      insert into passed_over (queue_id, group_key)
-      select distinct r.queue_id, r.group_key from removed r where r.blocks
-    )
-    insert into job (
-      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, awaited, token, attempt,
-      last_error, expires_at, expires_in, keep_done, redrives, group_key, linked, parent_id,
-      on_dead, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
-      retry_max_delay, retry_jitter, headers, payload
-    )
-    overriding system value
-    select r.id, (r.queue_id << 16) + r.priority + 32768, stamp,
-      case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then 2 end, r.group_key is not null, r.token, 0, r.error,
-      stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
-      coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
-      r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter, r.headers, r.payload
-    from removed r
-    cross join lateral (
-      select v.expires_in from queue v where v.version = r.settings offset 0
-    ) q;
-    if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
-    then
-      perform _restore_links(ids);
-    end if;
-    perform _notify_job_queues(ids);
-  end if;
-  return query
-  select u.ordinal, u.id, 'redriven'
-  from unnest(coalesce(wanted, ids)) with ordinality u(id, ordinal);
-end
-$$;
-
-comment on function redrive is
-  'Brings dead jobs back: those named, or the n (null: all) of a queue that died first. Same ids, '
-  'all attempts anew, redrives raised by one, dedup key dropped. All or none; with dry_run '
-  'nothing changes. Answers one row per job: (ordinal from 1, job_id, outcome ''redriven''). '
-  'Errors: JQ001, JQ003, 22023.';
-
--- _enqueue_dead_letter: puts the job that a dead letter tells of into its queue again, into its group's line.
---
--- Locks:  as _register_producer.
--- Raises: nothing: the letter has been checked (_check_dead_letter).
--- Notes:  As with redrive, whom a policy would turn away comes in, and waits in the group.
-create or replace function _enqueue_dead_letter(
-  target queue,
-  payload jsonb,
-  headers jsonb,
-  group_key text
-)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  lane constant bigint := (target.id << 16) + 32768;
-  clock constant timestamptz := _register_producer(lane);
-  job_id bigint;
-begin
-  if target.policy not in ('standard', 'short') then
-    group_key := coalesce(group_key, '');
-  end if;
-  if group_key is not null then
-    perform _add_lane(lane, ordered => true);
-  end if;
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, expires_at, keep_done, group_key, headers, payload
-  )
-  values (
-    lane, clock, clock, target.version, case when group_key is not null then 0 end,
-    clock + target.expires_in, target.keep_done, group_key, headers, payload
-  )
-  returning id into job_id;
-  perform _notify_if_idle(target.id);
-  return job_id;
-end
-$$;
-
-comment on function _enqueue_dead_letter is 'Makes a new job of a dead letter; answers its id. Private.';
-
--- redrive_queue: replays the dead letters that wait in a dead letter queue: each becomes a new job
--- in the queue in which it died.
---
--- Locks:  the letters, skipping those that others hold; as enqueue in the queues of origin, and as
---         _record_link_outcome for letters that others wait for.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
--- Notes:  All or none. Takes letters that are ready, in run order. Jobs that are no letters are
---         left alone. Payload and headers come back, with the queue's settings of today; the old
---         job's own settings, priority and dedup key are not in the letter. The letter is removed,
---         even where its queue keeps history.
-create or replace function redrive_queue(
-  dead_letter_queue text,
-  n integer default null,
-  dry_run boolean default false
-)
-returns table (ordinal bigint, letter_id bigint, queue text, job_id bigint)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  target constant queue := _find_queue(dead_letter_queue);
-  clock constant timestamptz := _now();
-  letter record;
-  payload jsonb;
-  headers jsonb;
-  linked boolean;
-begin
-  perform _check_caller('redrive_queue');
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
-  if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
-  end if;
-  ordinal := 0;
-  for letter in
-    select x.id, x.payload
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
-      order by l.id desc
-    ) lane
-    cross join lateral (
-      select j.id, j.payload
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and j.run_at <= clock
-        and j.lease_until is null
-        and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
-        and jsonb_typeof(j.payload -> 'queue') = 'string'
-        and j.payload ? 'payload'
-      order by j.run_at, j.id
-      limit n
-      for update skip locked
-    ) x
-    limit n
-  loop
-    ordinal := ordinal + 1;
-    letter_id := letter.id;
-    queue := letter.payload ->> 'queue';
-    job_id := null;
-    payload := letter.payload -> 'payload';
-    headers := nullif(letter.payload -> 'headers', 'null');
-    perform _check_dead_letter(letter.id, queue, payload, headers);
-    if not dry_run then
-      delete from job j where j.id = letter.id returning j.linked into linked;
-      if linked or _pending_link_flags() is not null then
-        perform _delete_links(array[letter.id]);
-        perform _record_link_outcome(array[letter.id], 'acked');
-      end if;
-      job_id := _enqueue_dead_letter(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
-    end if;
-    return next;
-  end loop;
-end
-$$;
-
-comment on function redrive_queue is
-  'Replays the first n (null: all) ready dead letters of a dead letter queue, all or none: each '
-  'becomes a new job in the queue that it names. With dry_run nothing changes. Answers one row '
-  'per letter: (ordinal from 1, letter_id, queue, job_id of the new job, null in a dry run). '
-  'Errors: JQ001, JQ007, 22023, DETAIL naming the letter that cannot be replayed.';
-
--- discard_dead: removes dead jobs for good.
---
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. As
---         _unpark_group_jobs.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0
---         and n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
--- Notes:  All or none. A group that one of them blocked goes on.
-create or replace function discard_dead(
-  dead_ids bigint[] default null,
-  queue text default null,
-  n integer default null
-)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
-  ends loose_end[];
-begin
-  perform _check_caller('discard_dead');
-  with removed as (
-    delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
-  )
-  select array_agg(row(r.id, r.queue_id, null, r.group_key, true)::loose_end)
-  into ends
-  from removed r
-  where r.blocks;
-  perform _unpark_group_jobs(ends);
-  perform _delete_links(ids);
-  return cardinality(ids)::bigint;
-end
-$$;
-
-comment on function discard_dead is
-  'Removes dead jobs for good: those named, or the n (null: all) of a queue that died first. All '
-  'or none. Answers how many. Errors: JQ001, JQ003, 22023.';
-
--- unblock_group: lets a group go on whose dead job blocks it.
---
--- Locks:  the dead rows; as _unpark_group_jobs.
--- Raises: JQ001 no such queue; 22023 for nulls.
--- Notes:  The dead jobs stay among the dead. To run one of them again instead, redrive it: it comes
---         before those that wait. discard_dead lets the group go on, too.
-create or replace function unblock_group(queue text, group_key text)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  unblocked bigint;
-begin
-  perform _check_caller('unblock_group');
-  if group_key is null then
-    raise exception 'group_key must not be null' using errcode = '22023';
-  end if;
-  update dead_job d
-  set blocks = false
-  where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
-  get diagnostics unblocked = row_count;
-  if unblocked > 0 then
-    perform _unpark_group_jobs(array(
-      select row(0, target.id, null, unblock_group.group_key, true)::loose_end
-      from generate_series(1, target.group_limit)));
-  end if;
-  return unblocked;
-end
-$$;
-
-comment on function unblock_group is
-  'Lets a group go on that dead jobs block (dead_group ''block''); they stay among the dead. '
-  'Answers how many blocked it, 0 if none did. Errors: JQ001, 22023.';
-
--- blocked_groups: the groups that wait because one of their jobs died.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function blocked_groups()
-returns table (queue text, group_key text, job_id bigint, error text, dead_at timestamptz)
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  return query
-  select q.name, d.group_key, d.id, d.error, d.dead_at
-  from queue q
-  cross join lateral (select * from dead_job x where x.queue_id = q.id and x.blocks offset 0) d
-  where q.current
-  order by q.name, d.group_key, d.id;
-end
-$$;
-
-comment on function blocked_groups is
-  'Dead jobs that block their group (dead_group ''block''): (queue, group_key, job_id, error, '
-  'dead_at), by queue and group. unblock_group, redrive or discard_dead lets the group go on.';
-
--- _merge_queue_settings: the settings of a queue, made from given ones, from those before, and from the
--- defaults.
---
--- Locks:  none; callers hold _lock_queue_table.
--- Raises: 22023 for bad values and unknown settings in reset; JQ001 no such dead letter queue;
---         JQ004 dead letters would go round in a circle.
--- Notes:  The one place that knows the defaults. before is null for a new queue.
-create or replace function _merge_queue_settings(
-  before queue,
-  max_attempts integer,
-  visibility_timeout interval,
-  retry_backoff text,
-  retry_factor double precision,
-  retry_delay interval,
-  retry_max_delay interval,
-  retry_jitter numrange,
-  expires_in interval,
-  keep_done interval,
-  keep_dead interval,
-  dead_letter_queue text,
-  policy text,
-  max_running integer,
-  rate_limit integer,
-  rate_interval interval,
-  group_limit integer,
-  dead_group text,
-  notify boolean,
-  max_payload integer,
-  reset text[]
-)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  s queue := before;
-  unknown text;
-begin
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  perform _check_duration('keep_done', keep_done, forever => true);
-  perform _check_duration('keep_dead', keep_dead, forever => true);
-  if not max_payload between 1 and 268435455 then
-    raise exception 'max_payload is out of range'
-      using errcode = '22023',
-        detail = format('max_payload = %s', max_payload),
-        hint = 'It is 1 to 268435455 bytes, the most a jsonb value holds.';
-  end if;
-  perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
-  select r into unknown
-  from unnest(reset) r
-  where r is null or r not in (
-    'max_attempts', 'visibility_timeout', 'retry_backoff', 'retry_factor', 'retry_delay',
-    'retry_max_delay', 'retry_jitter', 'expires_in', 'keep_done', 'keep_dead',
-    'dead_letter_queue', 'policy', 'max_running', 'rate_limit', 'rate_interval', 'group_limit',
-    'dead_group', 'notify', 'max_payload')
-  limit 1;
-  if found then
-    raise exception 'no such setting'
-      using errcode = '22023',
-        detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
-  end if;
-
-  if s.id is null or 'max_attempts' = any (reset) then
-    s.max_attempts := 5;
-  end if;
-  if s.id is null or 'visibility_timeout' = any (reset) then
-    s.visibility_timeout := '30 s';
-  end if;
-  if s.id is null or 'retry_backoff' = any (reset) then
-    s.retry_backoff := 'exponential';
-  end if;
-  if s.id is null or 'retry_factor' = any (reset) then
-    s.retry_factor := 2;
-  end if;
-  if s.id is null or 'retry_delay' = any (reset) then
-    s.retry_delay := '500 ms';
-  end if;
-  if s.id is null or 'retry_max_delay' = any (reset) then
-    s.retry_max_delay := '5 min';
-  end if;
-  if s.id is null or 'retry_jitter' = any (reset) then
-    s.retry_jitter := '[0.8,1.2]';
-  end if;
-  if 'expires_in' = any (reset) then
-    s.expires_in := null;
-  end if;
-  if 'keep_done' = any (reset) then
-    s.keep_done := null;
-  end if;
-  if s.id is null or 'keep_dead' = any (reset) then
-    s.keep_dead := '336 hours';
-  end if;
-  if 'dead_letter_queue' = any (reset) then
-    s.dead_letter_queue_id := null;
-  end if;
-  if s.id is null or 'policy' = any (reset) then
-    s.policy := 'standard';
-  end if;
-  if 'max_running' = any (reset) then
-    s.max_running := null;
-  end if;
-  if 'rate_limit' = any (reset) then
-    s.rate_limit := null;
-  end if;
-  if s.id is null or 'rate_interval' = any (reset) then
-    s.rate_interval := '1 s';
-  end if;
-  if s.id is null or 'group_limit' = any (reset) then
-    s.group_limit := 1;
-  end if;
-  if s.id is null or 'dead_group' = any (reset) then
-    s.dead_group := 'skip';
-  end if;
-  if s.id is null or 'notify' = any (reset) then
-    s.notify := true;
-  end if;
-  if s.id is null or 'max_payload' = any (reset) then
-    s.max_payload := 1048576;
-  end if;
-
-  s.max_attempts := coalesce(max_attempts, s.max_attempts);
-  s.visibility_timeout := coalesce(_fixed_interval(visibility_timeout), s.visibility_timeout);
-  s.retry_backoff := coalesce(retry_backoff, s.retry_backoff);
-  s.retry_factor := coalesce(retry_factor, s.retry_factor);
-  s.retry_delay := coalesce(_fixed_interval(retry_delay), s.retry_delay);
-  s.retry_max_delay := coalesce(_fixed_interval(retry_max_delay), s.retry_max_delay);
-  s.retry_jitter := coalesce(retry_jitter, s.retry_jitter);
-  s.expires_in := coalesce(_fixed_interval(expires_in), s.expires_in);
-  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(keep_done), s.keep_done), '0');
-  s.keep_dead := coalesce(_fixed_interval_or_inf(keep_dead), s.keep_dead);
-  s.policy := coalesce(policy, s.policy);
-  s.max_running := coalesce(max_running, s.max_running);
-  s.rate_limit := coalesce(rate_limit, s.rate_limit);
-  s.rate_interval := coalesce(_fixed_interval(rate_interval), s.rate_interval);
-  s.group_limit := coalesce(group_limit, s.group_limit);
-  s.dead_group := coalesce(dead_group, s.dead_group);
-  s.notify := coalesce(notify, s.notify);
-  s.max_payload := coalesce(max_payload, s.max_payload);
-
-  if dead_letter_queue is not null then
-    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
-    if exists (
-      with recursive way (id) as (
-        select s.dead_letter_queue_id
-        union
-        select q.dead_letter_queue_id from way w join queue q on q.id = w.id and q.current
-      )
-      select from way w where w.id = s.id)
-    then
-      raise exception 'dead letters would go round in a circle'
-        using errcode = 'JQ004',
-          detail = format('dead_letter_queue "%s"', dead_letter_queue),
-          hint = 'Name a queue whose own dead letters do not come back to this one.';
-    end if;
-  end if;
-  if s.group_limit > 1 and s.policy not in ('standard', 'short') then
-    raise exception 'the policy lets one job of a key run'
-      using errcode = '22023',
-        detail = format('policy = "%s", group_limit = %s', s.policy, s.group_limit),
-        hint = 'Reset one of the two.';
-  end if;
-  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
-    raise exception 'dead letters cannot block a group'
-      using errcode = '22023',
-        detail = 'dead_group = "block", with a dead_letter_queue',
-        hint = 'Reset one of the two: only what stays among the dead blocks.';
-  end if;
-  return s;
-end
-$$;
-
-comment on function _merge_queue_settings is
-  'Settings of a queue after a change: what is given, else the default where reset names it or '
-  'the queue is new, else what was before. Private.';
-
--- create_queue: makes a queue, unless one of that name is there already.
---
--- Locks:  as _lock_queue_table, if there is none.
--- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
---         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
--- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
---         deploy scripts may call this each time.
-create or replace function create_queue(
-  queue text,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  expires_in interval default null,
-  keep_done interval default null,
-  keep_dead interval default null,
-  dead_letter_queue text default null,
-  policy text default null,
-  max_running integer default null,
-  rate_limit integer default null,
-  rate_interval interval default null,
-  group_limit integer default null,
-  dead_group text default null,
-  notify boolean default null,
-  max_payload integer default null,
-  options jsonb default '{}'
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  made queue;
-begin
-  perform _check_caller('create_queue');
-  perform _check_queue_name(queue);
-  perform _check_options(options);
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
-  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
-    return false;
-  end if;
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  -- Again, now that a dead letter queue cannot go.
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.id := nextval(pg_get_serial_sequence('queue', 'id'));
-  made.current := true;
-  made.name := queue;
-  made.paused := false;
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*)
-  on conflict (name) where current do nothing;
-  if not found then
-    return false;
-  end if;
-  insert into lane (id) values ((made.id << 16) + 32768);
-  return true;
-end
-$$;
-
-comment on function create_queue is
-  'Makes a queue. Name: 1 to 100 bytes of ASCII letters, digits and _ - . : /, the '
-  'beginning "pgq." is reserved. Settings and defaults: max_attempts 5 runs, visibility_timeout '
-  '30 s, retry_backoff exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, '
-  'retry_jitter [0.8,1.2], expires_in none, keep_done 0 (no history of done jobs), keep_dead 14 '
-  'days, dead_letter_queue none (dead jobs go to dead_jobs), notify true, max_payload 1048576 '
-  'bytes. Answers true if made, false if it was there (left unchanged). Errors: 22023, JQ001, '
-  'JQ005; 25001 with a dead_letter_queue above READ COMMITTED.';
-
--- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
---         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
---         the transaction is not READ COMMITTED.
--- Notes:  Null leaves a setting as it is; reset names those that go back to their default. Jobs
---         keep the settings they were enqueued under, but notify, keep_dead and dead_letter_queue
---         are the queue's own and hold at once.
-create or replace function alter_queue(
-  queue text,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  expires_in interval default null,
-  keep_done interval default null,
-  keep_dead interval default null,
-  dead_letter_queue text default null,
-  policy text default null,
-  max_running integer default null,
-  rate_limit integer default null,
-  rate_interval interval default null,
-  group_limit integer default null,
-  dead_group text default null,
-  notify boolean default null,
-  max_payload integer default null,
-  reset text[] default '{}',
-  options jsonb default '{}'
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  before queue;
-  made queue;
-begin
-  perform _check_caller('alter_queue');
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  before := _find_queue(queue);
-  perform _check_options(options);
-  made := _merge_queue_settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, reset);
-  if made is not distinct from before then
-    return false;
-  end if;
-  update queue q set current = false where q.version = before.version;
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*);
-  if (made.max_running, made.rate_limit, made.rate_interval)
-    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
-  then
-    -- The next claim counts anew.
-    delete from throttle t where t.queue_id = made.id;
-  end if;
-  if made.group_limit > before.group_limit then
-    -- What is left over is for the housekeeping of claims.
-    perform _defer_group_unparks(made);
-    perform _retry_unparks(made.id, 1000);
-  end if;
-  return true;
-end
-$$;
-
-comment on function alter_queue is
-  'Changes settings of a queue. Null leaves one as it is; reset names those to put back to their '
-  'default, as in reset => ''{expires_in}''. Live jobs keep the settings they have, except that '
-  'notify, keep_dead and dead_letter_queue hold at once. Settings as in create_queue. Answers '
-  'whether anything changed. Errors: JQ001, JQ004, JQ005, 22023; 25001 with a '
-  'dead_letter_queue above READ COMMITTED.';
-
--- pause_queue: claims of the queue find nothing from now on. Running jobs go on, enqueue works.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Stored: it outlives restarts. A claim whose statement began earlier may still take jobs.
-create or replace function pause_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = true where q.version = target.version and not q.paused;
-  return found;
-end
-$$;
-
-comment on function pause_queue is
-  'From now on claims of the queue find nothing; running jobs go on and enqueue works. Answers '
-  'false if it was paused already. Errors: JQ001, 22023.';
-
--- resume_queue: lets a paused queue be claimed from again, and wakes its idle consumers.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; 22023 for null.
-create or replace function resume_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('resume_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = false where q.version = target.version and q.paused;
-  if not found then
-    return false;
-  end if;
-  perform _notify_if_idle(target.id);
-  return true;
-end
-$$;
-
-comment on function resume_queue is
-  'Ends a pause_queue and wakes idle consumers. Answers false if the queue was not paused. '
-  'Errors: JQ001, 22023.';
-
--- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
--- wanted.
---
--- Locks:  the rows, in the order of _subtree_ids; as _release_keys_and_slots, _delete_links and _record_link_outcome.
--- Raises: nothing.
--- Notes:  Their children elsewhere go on, as jobs without a parent.
-create or replace function _remove_jobs(queue_id bigint, running boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  gone bigint[];
-  linked bigint[];
-  ends loose_end[];
-begin
-  with removed as (
-    delete from job j
-    where j.id = any (array(
-      select x.id
-      from job x
-      where x.lane_id between _remove_jobs.queue_id << 16 and (_remove_jobs.queue_id << 16) + 65535
-        and x.lane_id > 0
-        and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = 4 then -x.id end nulls first, x.id
-      for update
-    ))
-    returning j.id, j.linked,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
-  )
-  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
-    array_agg(r.loose) filter (where (r.loose).job_id > 0)
-  into gone, linked, ends
-  from removed r;
-  perform _release_keys_and_slots(ends, undone => true);
-  perform _delete_links(linked);
-  perform _record_link_outcome(gone, 'cancelled');
-  return coalesce(cardinality(gone), 0)::bigint;
-end
-$$;
-
-comment on function _remove_jobs is 'Removes the jobs of a queue; answers how many. Private.';
-
--- purge_queue: removes every job of a queue that does not run.
---
--- Locks:  as _remove_jobs; those that a claim is just taking are waited for and then left alone.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Nothing of them is kept, neither as history nor as dead jobs. For those that wait for
---         them they are cancelled.
-create or replace function purge_queue(queue text)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  perform _check_caller('purge_queue');
-  return _remove_jobs((_find_queue(queue)).id, running => false);
-end
-$$;
-
-comment on function purge_queue is
-  'Removes every job of the queue that does not run: ready (also if its lease ran '
-  'out), scheduled, suspended. Nothing of them is kept. Answers how many. Errors: JQ001, 22023.';
-
--- drop_queue: removes a queue, with force also its live jobs, running ones included.
---
--- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; then its rows of lane, mark, throttle and passed_over.
--- Raises: JQ001 no such queue; JQ004 it has jobs, or is the dead letter queue of another; 22023 for
---         nulls; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Dead and done jobs stay for as long as its settings said. What a producer commits that
---         was open meanwhile belongs to no queue any more: sweep puts it among the dead, reason
---         'queue dropped'. The old settings stay in table queue, for these rows.
-create or replace function drop_queue(queue text, force boolean default false)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target queue;
-  other text;
-  dropped bigint := 0::bigint;
-begin
-  perform _check_caller('drop_queue');
-  if force is null then
-    raise exception 'force must not be null' using errcode = '22023';
-  end if;
-  perform _lock_queue_table(linking => true);
-  target := _find_queue(queue);
-  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
-  if found then
-    raise exception 'the queue takes the dead letters of another'
-      using errcode = 'JQ004',
-        detail = format('queue "%s", dead letters of "%s"', queue, other),
-        hint = 'Give that one another dead_letter_queue with alter_queue first.';
-  end if;
-  if not force and exists (
-    select from job j
-    where j.lane_id between target.id << 16 and (target.id << 16) + 65535 and j.lane_id > 0)
-  then
-    raise exception 'the queue has jobs'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Let them finish, or drop it with force => true.';
-  end if;
-  update queue q set current = false where q.version = target.version;
-  delete from subscription s where s.queue_id = target.id;
-  delete from dedup d where d.queue_id = target.id;
-  if force then
-    dropped := _remove_jobs(target.id, running => true);
-  end if;
-  delete from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
-  delete from throttle t where t.queue_id = target.id;
-  delete from passed_over p where p.queue_id = target.id;
-  delete from mark m where m.lane_id between target.id << 16 and (target.id << 16) + 65535;
-  delete from mark m where m.lane_id = -target.id;
-  return dropped;
-end
-$$;
-
-comment on function drop_queue is
-  'Removes a queue and its subscriptions. With force its live jobs go too, running ones included; '
-  'without, it must have none. Dead and done jobs stay for their time. Answers how many jobs went. '
-  'Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.';
-
--- _cancel_subtree: ends a job and all its descendants, whether they run or not, and answers how
--- many; null, and nothing is done, if it has any and must not.
---
--- Locks:  their rows, all at once; as _finish_jobs.
--- Raises: nothing.
--- Notes:  Looks again once it has the locks: until then children may come.
---         Others lock the jobs of a tree in their own order. So it takes at once all that do not
---         run, before a claim can have them, and waits for those that run only for a moment, less
---         than it takes to notice a deadlock. Then it lets go of all, and tries again. After two
---         seconds it waits as everybody does: two callers may each hold what the other one needs.
-create or replace function _cancel_subtree(job_id bigint, cascade boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  patience constant text := current_setting('lock_timeout');
-  hurry_until constant timestamptz := clock_timestamp()
-    + least(nullif(patience::interval, '0'), interval '2 seconds');
-  hurries boolean;
-  family bigint[];
-  ended job[];
-begin
-  loop
-    hurries := clock_timestamp() < hurry_until;
-    begin
-      if hurries then
-        perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
-      end if;
-      family := _subtree_ids(array[_cancel_subtree.job_id]);
-      loop
-        if cardinality(family) > 1 and not cascade then
-          perform set_config('lock_timeout', patience, true);
-          return null;
-        end if;
-        perform from job j
-        where j.id = any (family) and j.lease_until is null
-        for update skip locked;
-        perform
-        from unnest(family) u (id)
-        cross join lateral (select from job j where j.id = u.id for update) locked;
-        exit when not exists (
-          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(family));
-        family := _subtree_ids(array[_cancel_subtree.job_id]);
-      end loop;
-      perform set_config('lock_timeout', patience, true);
-      exit;
-    exception when lock_not_available then
-      if not hurries then
-        raise;
-      end if;
-    end;
-  end loop;
-  with removed as (
-    delete from job j where j.id = any (family) returning j
-  )
-  select array_agg(r.j) into ended from removed r;
-  if ended is null then
-    return 0::bigint;
-  end if;
-  perform _finish_jobs(ended, 'cancelled');
-  return cardinality(ended)::bigint;
-end
-$$;
-
-comment on function _cancel_subtree is
-  'Cancels a job and its descendants; answers how many, null if it must not. Private.';
-
--- cancel: ends a job that nobody wants any more, also while it runs.
---
--- Locks:  as _cancel_subtree.
--- Raises: 22023 for nulls.
--- Notes:  A running handler learns it from its next heartbeat or ack: 'gone'. The job becomes
---         history if its queue keeps any. Looks again if a producer has just replaced it.
-create or replace function cancel(job_id bigint, cascade boolean default false)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  cancelled bigint;
-begin
-  perform _check_caller('cancel');
-  if cascade is null then
-    raise exception 'cascade must not be null' using errcode = '22023';
-  end if;
-  loop
-    cancelled := _cancel_subtree(job_id, cascade);
-    if cancelled is null then
-      return 'has children';
-    elsif cancelled > 0 then
-      return 'cancelled';
-    end if;
-    exit when _job_state(job_id) = 'gone';
-  end loop;
-  return 'gone';
-end
-$$;
-
-comment on function cancel is
-  'Ends a job, whether it runs or not; a running handler is told ''gone'' by its next heartbeat '
-  'or ack. With cascade its descendants too. Answers ''cancelled'', ''has children'' (unfinished '
-  'ones, and no cascade: nothing is done), or ''gone'' if there is no such live job. Errors: '
-  '22023.';
-
--- cancel_tree: ends a whole tree of jobs, whichever member of it is named.
---
--- Locks:  as _cancel_subtree.
--- Raises: 22023 for null.
--- Notes:  If the root is gone, what is left below the job itself ends.
-create or replace function cancel_tree(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  root bigint;
-begin
-  perform _check_caller('cancel_tree');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select (select r.id from job r where r.id = j.tree_id) into root
-  from job j
-  where j.id = cancel_tree.job_id;
-  return _cancel_subtree(coalesce(root, job_id), cascade => true);
-end
-$$;
-
-comment on function cancel_tree is
-  'Ends all live jobs of the tree that the job belongs to, from its root, whether they run or not. '
-  'Answers how many; 0 if there is no such live job. Errors: 22023.';
-
--- promote: lets a scheduled or retrying job run now.
---
--- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: 22023 for null.
--- Notes:  Looks again if somebody has given the job another priority meanwhile, or replaced it: its
---         new run_at must be announced in the lane that it is in.
-create or replace function promote(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  stamp timestamptz;
-  state text := _job_state(job_id);
-begin
-  perform _check_caller('promote');
-  while state = 'scheduled' loop
-    lane := (select j.lane_id from job j where j.id = promote.job_id);
-    stamp := _register_producer(lane);
-    update job j
-    set run_at = stamp,
-      resume_at = case when j.resume_at <= stamp then j.resume_at end
-    where j.id = promote.job_id
-      and j.lane_id = lane
-      and j.lease_until is null
-      and j.run_at < 'infinity'
-      and j.run_at > stamp;
-    if found then
-      perform _notify_if_idle(lane >> 16);
-      return 'promoted';
-    end if;
-    state := _job_state(job_id);
-  end loop;
-  return state;
-end
-$$;
-
-comment on function promote is
-  'Lets a job that waits for its run time, or for its retry, run now. Answers ''promoted'', or the '
-  'state that stood in the way: ''ready'', ''running'', ''suspended'', ''gone''. A job '
-  'whose lease ran out counts as running until it is swept. Errors: 22023.';
-
--- suspend: holds a job back until resume.
---
--- Locks:  the job's row; as _unpark_group_jobs.
--- Raises: 22023 for null.
--- Notes:  Its run_at becomes infinity, outside every scan: any number of suspended jobs costs
---         claims nothing. In a group it is out of the line, and the next one may run. Looks again
---         if a producer has just replaced the job.
-create or replace function suspend(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  state text;
-  ends loose_end[];
-begin
-  perform _check_caller('suspend');
-  loop
-    update job j
-    set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
-        else coalesce(j.resume_at, j.run_at) end,
-      run_at = 'infinity',
-      turn = case when j.turn is not null then 0 end,
-      waits_for = null
-    where j.id = suspend.job_id
-      and j.lease_until is null
-      and (j.run_at < 'infinity' or j.turn > 2)
-    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
-    if found then
-      perform _unpark_group_jobs(ends);
-      return 'suspended';
-    end if;
-    state := _job_state(job_id);
-    exit when state in ('suspended', 'running', 'gone');
-  end loop;
-  return state;
-end
-$$;
-
-comment on function suspend is
-  'Holds a job back until resume; expires_at still counts. Answers ''suspended'' (also if it was), '
-  '''running'' or ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
-
--- resume: lets a suspended job run again, at its old run time or now.
---
--- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: 22023 for null.
--- Notes:  Looks again, as promote does. In its group it has its old place in the line. One that was
---         held because it had lost another job (on_dead) runs all the same.
-create or replace function resume(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  stamp timestamptz;
-  state text := _job_state(job_id);
-begin
-  perform _check_caller('resume');
-  while state = 'suspended' loop
-    lane := (select j.lane_id from job j where j.id = resume.job_id);
-    stamp := _register_producer(lane);
-    update job j
-    set run_at = greatest(j.resume_at, stamp),
-      resume_at = case when j.turn is not null then j.resume_at end,
-      turn = case when j.turn is not null then 2 end,
-      on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
-      waits_for = null,
-      awaited = j.turn is not null or j.awaited
-    where j.id = resume.job_id
-      and j.lane_id = lane
-      and j.run_at = 'infinity'
-      and coalesce(j.turn, 0) < 3;
-    if found then
-      perform _notify_if_idle(lane >> 16);
-      return 'resumed';
-    end if;
-    state := _job_state(job_id);
-  end loop;
-  return state;
-end
-$$;
-
-comment on function resume is
-  'Lets a suspended job run again, at the run time that it had, or now if that is past. Answers '
-  '''resumed'', or its state if it was not suspended: ''ready'', ''scheduled'', ''waiting'', '
-  '''running'' or ''gone''. Errors: 22023.';
-
--- pause_children: holds the children of a job back until resume_children.
---
--- Locks:  as suspend, for each.
--- Raises: 22023 for null.
--- Notes:  Children that run go on: a lease that runs out could not be swept otherwise.
-create or replace function pause_children(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  children bigint[];
-begin
-  perform _check_caller('pause_children');
-  if pause_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = pause_children.job_id
-    and l.child
-    and j.lease_until is null
-    and (j.run_at < 'infinity' or j.turn > 2);
-  return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
-end
-$$;
-
-comment on function pause_children is
-  'Holds back the children of a job that do not run, until resume_children or resume. Answers how '
-  'many. Errors: 22023.';
-
--- resume_children: lets the suspended children of a job run again.
---
--- Locks:  as resume, for each.
--- Raises: 22023 for null.
--- Notes:  Also those that were suspended one by one.
-create or replace function resume_children(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  children bigint[];
-begin
-  perform _check_caller('resume_children');
-  if resume_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = resume_children.job_id
-    and l.child
-    and j.run_at = 'infinity' and coalesce(j.turn, 0) < 3;
-  return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
-end
-$$;
-
-comment on function resume_children is
-  'Lets the suspended children of a job run again. Answers how many. Errors: 22023.';
-
--- reprioritize: moves a job that does not run to another priority.
---
--- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
--- Raises: 22023 for nulls and a priority out of range.
--- Notes:  A ready job joins the end of its new lane, with a fresh run_at: claims do not look behind
---         the mark. A running one stays: its retry would come back into a lane in which nobody has
---         announced it. Looks again if a producer has just replaced the job.
-create or replace function reprioritize(job_id bigint, priority integer)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  before bigint;
-  ordered boolean;
-  linked boolean;
-  stamp timestamptz;
-begin
-  perform _check_caller('reprioritize');
-  if priority is null or priority not between -32768 and 32767 then
-    raise exception 'priority is out of range'
-      using errcode = '22023',
-        detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
-  end if;
-  loop
-    select (j.lane_id & -65536) + priority + 32768, j.lane_id, j.group_key is not null,
-      coalesce(j.linked, false)
-    into lane, before, ordered, linked
-    from job j where j.id = reprioritize.job_id and j.lease_until is null;
-    exit when lane is null or lane = before;
-    stamp := _register_producer(lane);
-    perform _add_lane(lane, ordered, linked);
-    update job j
-    set lane_id = lane,
-      run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = 0 then coalesce(j.resume_at, j.run_at) else j.resume_at end,
-      turn = case when j.turn = 0 and j.run_at < 'infinity' then 2 else j.turn end,
-      awaited = j.awaited or j.turn is not null
-    where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
-    if found then
-      perform _notify_if_idle(lane >> 16);
-      return 'reprioritized';
-    end if;
-  end loop;
-  return _job_state(job_id);
-end
-$$;
-
-comment on function reprioritize is
-  'Gives a job that does not run another priority; a ready one joins the end of it. Answers '
-  '''reprioritized'', or its state if nothing changed: ''running'', ''ready'', ''scheduled'', '
-  '''suspended'', ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
 
 -- queues: the queues with their current settings.
 create or replace view queues as
@@ -9658,47 +7185,2547 @@ comment on column all_jobs.reason is
   'Why, if dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
 comment on column all_jobs.ended_at is 'Database clock when it died or was finished or cancelled.';
 
--- schema_version: the release this schema is at.
+-- _check_schedule: refuses a name of a schedule, or a policy, that cannot be; null means not given.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_schedule(
+  name text,
+  misfire text,
+  misfire_window interval,
+  overlap text
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not coalesce(octet_length(name) between 1 and 200, false) then
+    raise exception 'name must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if misfire not in ('skip', 'one', 'all') then
+    raise exception 'unknown misfire'
+      using errcode = '22023',
+        detail = format('misfire = "%s"', left(misfire, 200)),
+        hint = 'It is skip, one or all: what becomes of ticks that were missed.';
+  end if;
+  perform _check_duration('misfire_window', misfire_window);
+  if misfire_window < interval '1 second' then
+    raise exception 'misfire_window must be at least one second'
+      using errcode = '22023', detail = format('misfire_window = %s', misfire_window);
+  end if;
+  if overlap not in ('allow', 'skip') then
+    raise exception 'unknown overlap'
+      using errcode = '22023',
+        detail = format('overlap = "%s"', left(overlap, 200)),
+        hint = 'It is allow or skip: what a tick does while the job before is not finished.';
+  end if;
+end
+$$;
+
+comment on function _check_schedule is
+  'Refuses an impossible name, misfire, misfire_window or overlap (22023). Private.';
+
+-- _check_times: refuses what does not say when something is to run, and what says so twice.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  PostgreSQL takes more for a time zone than it should be here: CET and EST, which are
+--         abbreviations to it and know no summer, and any word with a number as in 'Berlin/Mitte7'.
+--         So a zone is UTC, or a name with a slash and without digits, Etc/GMT+5 excepted. To
+--         look it up in pg_timezone_names takes 50 ms.
+create or replace function _check_times(cron text, every interval, timezone text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if num_nonnulls(cron, every) <> 1 then
+    raise exception 'either cron or every must be given'
+      using errcode = '22023',
+        hint = 'For times of the day cron => ''0 8 * * mon-fri'', else every => ''90 min''.';
+  end if;
+  if cron is not null then
+    perform _parse_cron(cron);
+  elsif not coalesce(every >= interval '1 second' and date_part('epoch', every) >= 1, false) then
+    raise exception 'every must be at least one second'
+      using errcode = '22023', detail = format('every = %s', every);
+  end if;
+  perform _check_duration('every', every);
+  if timezone is null then
+    return;
+  end if;
+  if every is not null then
+    raise exception 'timezone goes with cron'
+      using errcode = '22023',
+        hint = 'every counts from 1970-01-01 UTC, in any zone. For a time of the day use cron.';
+  end if;
+  begin
+    if timezone = 'UTC' or timezone ~ '^([A-Za-z_-]+/[A-Za-z_/-]+|Etc/GMT[+-][0-9]{1,2})$' then
+      perform timestamptz 'epoch' at time zone timezone;
+      return;
+    end if;
+  exception when invalid_parameter_value then
+    null;
+  end;
+  raise exception 'no such time zone'
+    using errcode = '22023',
+      detail = format('timezone "%s"', left(timezone, 200)),
+      hint = 'It is UTC or an IANA name such as Europe/Berlin; select name from pg_timezone_names.';
+end
+$$;
+
+comment on function _check_times is
+  'Refuses (22023) a cron expression, interval or time zone that is none. Private.';
+
+-- _find_schedule: a schedule by its name, to be changed.
+--
+-- Locks:  its row: a tick that is just making its job is waited for.
+-- Raises: 22023 if there is none.
+create or replace function _find_schedule(name text)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  found_schedule schedule;
+begin
+  select * into found_schedule
+  from schedule s where s.name = _find_schedule.name collate "C"
+  for update;
+  if not found then
+    raise exception 'no such schedule'
+      using errcode = '22023',
+        detail = format('schedule "%s"', left(name, 200)),
+        hint = 'The view schedules lists them.';
+  end if;
+  return found_schedule;
+end
+$$;
+
+comment on function _find_schedule is
+  'The schedule with that name, locked; 22023 if there is none. Private.';
+
+-- _fire_schedule: makes the jobs of a schedule whose tick has come, at most n, and moves it on.
+--
+-- Locks:  the schedule's row, which the caller has locked already; as enqueue.
+-- Raises: as enqueue, and nothing is done.
+-- Notes:  Of several ticks the last one runs, and with misfire `all` each. A job gets the tick's
+--         instant as run_at: it may be made just before. Another that has its dedup_key may leave
+--         no room for it, as may the queue's policy. What stands in the way of one tick does so for
+--         all that are due: they are left out together.
+create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due schedule := locked;
+  full_up boolean := due.overlap = 'skip'
+    and exists (select from job j where j.id = due.last_job_id);
+  tick timestamptz := due.tick_at;
+  following timestamptz;
+  entered record;
+  made bigint := 0::bigint;
+begin
+  if tick < until - due.misfire_window then
+    tick := _next_tick(
+      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
+  end if;
+  while tick <= until and made < n loop
+    following := _next_tick(due.times, due.every, due.timezone, tick);
+    if following <= until and (due.misfire <> 'all' or full_up) then
+      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
+      following := _next_tick(due.times, due.every, due.timezone, tick);
+    end if;
+    if not full_up then
+      entered := enqueue(
+        due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
+        visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
+        retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
+        retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
+        retry_jitter => due.retry_jitter, group_key => due.group_key,
+        dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick));
+    end if;
+    if full_up or entered.outcome = 'existing' then
+      due.last_skip_at := tick;
+      full_up := true;
+    else
+      due.last_run_at := tick;
+      due.last_job_id := entered.job_id;
+      made := made + 1;
+      full_up := due.overlap = 'skip';
+    end if;
+    tick := following;
+  end loop;
+  update schedule s
+  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
+  where s.name = due.name;
+  return made;
+end
+$$;
+
+comment on function _fire_schedule is
+  'Makes the jobs of a schedule''s ticks up to an instant; answers how many. Private.';
+
+-- _fire_schedules: makes the jobs of schedules whose tick has come: those of a queue, or all.
+--
+-- Locks:  their rows, skipping those that others hold: somebody is just making these jobs.
+-- Raises: nothing: what goes wrong with a schedule is written into its row, and it is tried again a
+--         minute later. Claims call this.
+-- Notes:  Ticks of the next 50 ms count as well: for so long a claim may not look again
+--         (_maintain_queue). Only under READ COMMITTED, where a row that another has moved on meanwhile
+--         is seen as it is now.
+--         In a queue with a policy a job may have to wait for a producer that is open. Claims wait
+--         for nobody: then the tick is left to the next look.
+create or replace function _fire_schedules(n integer, queue_id bigint default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '20 ms'
+as $$
+declare
+  until constant timestamptz := _now() + interval '50 ms';
+  due schedule;
+  made bigint := 0::bigint;
+  detail text;
+begin
+  for due in
+    select s.*
+    from schedule s
+    where s.due_at <= until
+      and s.queue = any (array(
+        select q.name from queue q where q.id = _fire_schedules.queue_id and q.current
+        union all
+        select distinct a.queue from schedule a where _fire_schedules.queue_id is null))
+    order by s.due_at
+    limit n
+    for update of s skip locked
+  loop
+    exit when made >= n;
+    begin
+      made := made + _fire_schedule(due, until, n - made::integer);
+    exception
+    when lock_not_available then
+      null;
+    when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      update schedule s
+      set due_at = until + interval '1 minute',
+        last_error = left(concat_ws(': ', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = due.name;
+    end;
+  end loop;
+  return made;
+end
+$$;
+
+comment on function _fire_schedules is
+  'Makes at most n jobs of schedules that are due, of one queue or of all; answers how many. '
+  'Private.';
+
+-- _latest_tick: the last tick that is not after `until`, known that `tick` is one that is not.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  What the functions are, not what the ledger says: the two are installed together. Not
---         called version: an unqualified name would always mean PostgreSQL's own.
-create or replace function schema_version()
-returns text
+-- Notes:  Halves the span again and again: after a month away, a schedule of each minute has missed
+--         43,000 ticks, and is here 16 steps from the last.
+create or replace function _latest_tick(
+  times bigint[],
+  every interval,
+  timezone text,
+  tick timestamptz,
+  until timestamptz
+)
+returns timestamptz
 language plpgsql
-immutable
+stable
+set search_path from current
+as $$
+declare
+  beyond timestamptz := until;
+  middle timestamptz;
+  following timestamptz := _next_tick(times, every, timezone, tick);
+begin
+  while following <= until loop
+    tick := following;
+    middle := tick + (beyond - tick) / 2;
+    following := _next_tick(times, every, timezone, middle);
+    if following > until then
+      beyond := middle;
+      following := _next_tick(times, every, timezone, tick);
+    end if;
+  end loop;
+  return tick;
+end
+$$;
+
+comment on function _latest_tick is 'Last tick up to an instant, from an earlier one on. Private.';
+
+-- _next_due: when the next schedule of a queue makes a job; null if none does, or it is paused.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _next_due(target queue)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select s.due_at
+    from schedule s
+    where s.queue = target.name and s.due_at < 'infinity' and not target.paused
+    order by s.due_at
+    limit 1);
+end
+$$;
+
+comment on function _next_due is 'When the next schedule of a queue is due; null: never. Private.';
+
+-- _next_tick: the first tick after an instant, of a cron expression or of an interval.
+-- times: what _parse_cron answers; null with every.
+--
+-- Locks:  none.
+-- Raises: nothing; the time zone is known.
+-- Notes:  Infinity for never, so that whoever waits for it waits.
+create or replace function _next_tick(
+  times bigint[],
+  every interval,
+  timezone text,
+  after timestamptz
+)
+returns timestamptz
+language sql
+stable
+return coalesce(
+  case when every is null then _cron_next_in_zone(times, timezone, after)
+    else date_bin(every, after, 'epoch') + every end,
+  'infinity');
+
+comment on function _next_tick is
+  'First tick after an instant, of a parsed cron expression or an interval; infinity: never. '
+  'Private.';
+
+-- _schedule_findings: what doctor says about schedules.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    'Its tick waits, and is tried again each minute. Mend the cause, or unschedule it.'
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+end
+$$;
+
+comment on function _schedule_findings is 'Findings about schedules, for doctor. Private.';
+
+-- _tick_headers: what a job of a schedule has for headers: its own, the schedule, and the tick.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The tick in UTC and ISO 8601, whatever the session's time zone.
+create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
+returns jsonb
+language sql
+stable
+return coalesce(headers, '{}') || jsonb_build_object(
+  'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
+
+comment on function _tick_headers is 'Headers of a job that a schedule makes. Private.';
+
+-- next_runs: when a schedule would run: a look ahead that changes nothing.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function next_runs(
+  cron text default null,
+  every interval default null,
+  timezone text default null,
+  n integer default 10,
+  after timestamptz default null
+)
+returns table (run_at timestamptz)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  times bigint[];
+begin
+  perform _check_times(cron, every, timezone);
+  if not coalesce(n between 0 and 1000, false) then
+    raise exception 'n is out of range'
+      using errcode = '22023', detail = format('n = %s', n), hint = 'It is 0 to 1000.';
+  end if;
+  after := coalesce(after, _now());
+  if not after between '1970-01-01 00:00+00' and '9999-12-31 00:00+00' then
+    raise exception 'after is out of range'
+      using errcode = '22023',
+        detail = format('after = %s', after),
+        hint = 'It is an instant of the years 1970 to 9999.';
+  end if;
+  times := _parse_cron(cron);
+  for i in 1..n loop
+    after := _next_tick(times, _fixed_interval(every), coalesce(timezone, 'UTC'), after);
+    exit when after = 'infinity';
+    run_at := after;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function next_runs is
+  'When a schedule with these times would run: the first n instants (0 to 1000) after another, or '
+  'after now; none if never. cron: five fields, minute, hour, day of month, month, day of week, '
+  'with lists, ranges, steps and names; or @hourly, @daily, @weekly, @monthly, @yearly. If both '
+  'fields for days are restricted, one is enough. timezone: an IANA name, default UTC. Or every: '
+  'an interval, counted from 1970-01-01 UTC. Errors: 22023.';
+
+-- pause_schedule: no more jobs by this schedule, until resume_schedule.
+--
+-- Locks:  as _find_schedule.
+-- Raises: 22023 no such schedule.
+-- Notes:  Stored: it outlives restarts, and calls of schedule.
+create or replace function pause_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+begin
+  perform _check_caller('pause_schedule');
+  update schedule s
+  set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
+  where s.name = target.name and not s.paused;
+  return found;
+end
+$$;
+
+comment on function pause_schedule is
+  'A schedule makes no jobs from now on; those it made go on. Answers false if it was paused '
+  'already. Errors: 22023.';
+
+-- resume_schedule: a paused schedule makes jobs again, from its next tick on.
+--
+-- Locks:  as _find_schedule.
+-- Raises: 22023 no such schedule.
+-- Notes:  What fell into the pause was not missed, whatever misfire says.
+create or replace function resume_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+  tick timestamptz;
+begin
+  perform _check_caller('resume_schedule');
+  if not target.paused then
+    return false;
+  end if;
+  tick := _next_tick(target.times, target.every, target.timezone,
+    greatest(_now(), target.last_run_at, target.last_skip_at));
+  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  return true;
+end
+$$;
+
+comment on function resume_schedule is
+  'Ends a pause_schedule: jobs come again from the next tick on. Answers false if there was no '
+  'pause. Errors: 22023.';
+
+-- schedule: makes jobs by the clock from now on; a schedule of that name is changed to this.
+--
+-- Locks:  the schedule's row, if anything changes: a tick that is making its job is waited for.
+-- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
+--         40001 above READ COMMITTED, if another has changed it since the snapshot.
+-- Notes:  It says all there is: what is left out goes back to its default. Only a pause stays. So a
+--         deployment may call it each time: if nothing is new, nothing is locked or written.
+--         With the same times the next tick stays, also one that is late. New times count from
+--         now, or from a tick that is late; never from before one that has been dealt with.
+create or replace function schedule(
+  name text,
+  queue text,
+  cron text default null,
+  every interval default null,
+  payload jsonb default '{}',
+  timezone text default null,
+  misfire text default null,
+  misfire_window interval default null,
+  overlap text default null,
+  priority integer default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+  before schedule;
+  made schedule;
+begin
+  perform _check_caller('schedule');
+  perform _check_schedule(name, misfire, misfire_window, overlap);
+  perform _check_times(cron, every, timezone);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_job(
+    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
+  perform _check_group(group_key);
+  perform _check_dedup(dedup_key, null, null, null, timed => false);
+  if target.policy <> 'standard' then
+    perform _apply_policy(target, null, null, dedup_key, group_key);
+  end if;
+  perform _check_options(options);
+
+  select * into before from schedule s where s.name = schedule.name collate "C";
+  made := before;
+  made.name := name;
+  made.queue := queue;
+  made.cron := cron;
+  made.times := _parse_cron(cron);
+  made.every := _fixed_interval(every);
+  made.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
+  made.misfire := coalesce(misfire, 'one');
+  made.misfire_window := coalesce(
+    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
+  made.overlap := coalesce(overlap, 'allow');
+  made.priority := coalesce(priority, 0);
+  made.max_attempts := max_attempts;
+  made.visibility_timeout := _fixed_interval(visibility_timeout);
+  made.expires_in := _fixed_interval(expires_in);
+  made.retry_backoff := retry_backoff;
+  made.retry_factor := retry_factor;
+  made.retry_delay := _fixed_interval(retry_delay);
+  made.retry_max_delay := _fixed_interval(retry_max_delay);
+  made.retry_jitter := retry_jitter;
+  made.group_key := group_key;
+  made.dedup_key := dedup_key;
+  made.headers := headers;
+  made.payload := payload;
+  if made is not distinct from before then
+    return false;
+  end if;
+  if _next_tick(made.times, made.every, made.timezone, clock) = 'infinity' then
+    raise exception 'the schedule would never run'
+      using errcode = '22023',
+        detail = format('cron "%s"', left(cron, 200)),
+        hint = 'No month has such a day.';
+  end if;
+
+  loop
+    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    made.paused := coalesce(before.paused, false);
+    made.last_run_at := before.last_run_at;
+    made.last_job_id := before.last_job_id;
+    made.last_skip_at := before.last_skip_at;
+    made.tick_at := case
+      when made.paused
+        or (before.cron, before.every, before.timezone)
+          is not distinct from (made.cron, made.every, made.timezone)
+        then before.tick_at
+      else _next_tick(made.times, made.every, made.timezone, greatest(
+        before.last_run_at, before.last_skip_at,
+        least(clock, before.tick_at - interval '1 microsecond')))
+    end;
+    made.due_at := made.tick_at;
+    made.last_error := null;
+    made.changed_at := clock;
+    insert into schedule values (made.*) on conflict do nothing;
+    exit when found;
+  end loop;
+  if made.tick_at < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+  return true;
+end
+$$;
+
+comment on function schedule is
+  'Makes a job in a queue at each tick, under a name; a schedule of that name is changed to this. '
+  'Either cron, five fields (minute, hour, day of month, month, day of week) or @hourly, @daily, '
+  '@weekly, @monthly, @yearly, in timezone, an IANA name, default UTC; or every, an interval of at '
+  'least 1 s, counted from 1970-01-01 UTC. Jobs have the payload, and in their headers '
+  '{"schedule": name, "tick": instant}; priority and the other options as in enqueue. misfire: of '
+  'ticks that were missed run the last one (one, the default), each (all), or none (skip); none '
+  'that is later than misfire_window, default 2 min with skip, else unlimited. overlap: whether '
+  'a tick makes a job while the one before is not finished, allow (the default) or skip. Answers '
+  'whether anything changed. Errors: JQ001, JQ005, JQ007, 22023.';
+
+-- unschedule: removes a schedule. The jobs that it made stay.
+--
+-- Locks:  the schedule's row: a tick that is just making its job is waited for.
+-- Raises: 22023 for null.
+create or replace function unschedule(name text)
+returns boolean
+language plpgsql
+volatile
 security definer
 set search_path from current
 as $$
 begin
-  return '0002';
+  perform _check_caller('unschedule');
+  if name is null then
+    raise exception 'name must not be null' using errcode = '22023';
+  end if;
+  delete from schedule s where s.name = unschedule.name collate "C";
+  return found;
 end
 $$;
 
-comment on function schema_version is 'Release of this schema, such as 0001.';
+comment on function unschedule is
+  'Removes a schedule; the jobs that it made stay. Answers false if there was none. Errors: 22023.';
 
--- min_client_version: returns the oldest version of the Python package whose calls this schema
--- supports.
+-- _check_pattern: refuses what cannot be a pattern of topics.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_pattern(pattern text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if pattern is null then
+    raise exception 'pattern must not be null' using errcode = '22023';
+  end if;
+  if octet_length(pattern) > 255
+    or pattern collate "C" !~ '^([A-Za-z0-9_:/-]+|[*#])([.]([A-Za-z0-9_:/-]+|[*#]))*$'
+  then
+    raise exception 'pattern is not valid'
+      using errcode = '22023',
+        detail = format('pattern "%s"', left(pattern, 300)),
+        hint = 'It is words as in a topic with a dot between, 255 bytes at most. In place of a '
+          'word, * stands for one word and # for any number of them: orders.*.paid, orders.#';
+  end if;
+end
+$$;
+
+comment on function _check_pattern is 'Refuses an invalid pattern of topics (22023). Private.';
+
+-- _check_topic: refuses what cannot be a topic.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_topic(topic text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if topic is null then
+    raise exception 'topic must not be null' using errcode = '22023';
+  end if;
+  if octet_length(topic) > 255
+    or topic collate "C" !~ '^[A-Za-z0-9_:/-]+([.][A-Za-z0-9_:/-]+)*$'
+  then
+    raise exception 'topic is not valid'
+      using errcode = '22023',
+        detail = format('topic "%s"', left(topic, 300)),
+        hint = 'It is words of ASCII letters, digits and _ - : / with a dot between, such as '
+          'orders.eu.paid, 255 bytes at most.';
+  end if;
+end
+$$;
+
+comment on function _check_topic is 'Refuses an invalid topic (22023). Private.';
+
+-- _routes: the subscriptions whose pattern a topic matches.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A package that finds a schema newer than its own compares its version with this one.
-create or replace function min_client_version()
+-- Notes:  Follows the topic word by word down the tree of patterns that the index is. `begun` is
+--         the beginning of a pattern that has matched the words before `place`; it goes on with the
+--         next word, with * in its place, with # at no cost, and after a # with any word passed
+--         over. Beginnings that no pattern has are left at once. So the cost grows with the words
+--         and not with the subscriptions: 0.2 ms among 10,000 patterns, where trying each as a
+--         regular expression took 370.
+create or replace function _routes(topic text)
+returns table (queue_id bigint, pattern text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  words constant text[] := string_to_array(topic, '.');
+  ending constant integer := cardinality(words) + 1;
+begin
+  return query
+  with recursive way (begun, place) as (
+    select '' collate "C", 1
+    union
+    select n.begun, n.place
+    from way w
+    cross join lateral (
+      values
+        (w.begun || words[w.place] collate "C" || '.', w.place + 1),
+        (w.begun || '*.', w.place + 1),
+        (w.begun || '#.', w.place),
+        (case when right(w.begun, 2) = '#.' then w.begun end, w.place + 1)
+    ) n (begun, place)
+    where n.place <= ending
+      and exists (
+        select from subscription s
+        where s.pattern || '.' >= n.begun and s.pattern || '.' < left(n.begun, -1) || '/'
+        order by s.pattern || '.'
+        offset 0)
+  )
+  select s.queue_id, s.pattern
+  from way w
+  cross join lateral (
+    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.begun offset 0
+  ) s
+  where w.place = ending;
+end
+$$;
+
+comment on function _routes is 'The subscriptions whose pattern the topic matches. Private.';
+
+-- publish: puts a job into each queue that has subscribed to a topic, in the caller's transaction:
+-- into all of them or, if that rolls back, into none.
+--
+-- Locks:  as enqueue, queue by queue in the order of their ids.
+-- Raises: as enqueue, before anything is inserted; 22023 for a bad topic; JQ004 if `strict` and
+--         nobody listens.
+-- Notes:  Who listens is looked up once, and the usual call makes all jobs in one statement. A
+--         queue that is dropped meanwhile gets its job all the same, as from enqueue, and sweep
+--         puts it among the dead. With a dedup_key, or where a queue has a policy, enqueue has to
+--         decide, queue by queue; while one is waited for, another may be dropped: then all is
+--         undone and routed again. That costs a subtransaction.
+create or replace function publish(
+  topic text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  group_key text default null,
+  headers jsonb default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  expires_in interval default null,
+  strict boolean default false,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  targets queue[];
+  target queue;
+  lane bigint;
+  clock timestamptz;
+begin
+  perform _check_topic(topic);
+  perform _check_options(options);
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    timed => num_nonnulls(delay, run_at) > 0);
+  perform _check_group(group_key);
+  perform _check_duration('expires_in', expires_in);
+  if strict is null then
+    raise exception 'strict must not be null' using errcode = '22023';
+  end if;
+  priority := coalesce(priority, 0);
+  headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
+
+  loop
+    targets := array(
+      select q
+      from queue q
+      where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
+      order by q.id);
+    -- What the strictest accepts all do; and a fault is one even if nobody listens.
+    select * into target from unnest(targets) t order by t.max_payload limit 1;
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+    if strict and cardinality(targets) = 0 then
+      raise exception 'no queue has subscribed to the topic'
+        using errcode = 'JQ004',
+          detail = format('topic "%s"', topic),
+          hint = 'Let one subscribe, or publish without strict.';
+    end if;
+    exit when dedup_key is null
+      and not exists (select from unnest(targets) t where t.policy <> 'standard');
+    begin
+      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
+        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
+        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
+        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
+        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
+        headers => headers)
+      from unnest(targets) t;
+      return cardinality(targets)::bigint;
+    exception when sqlstate 'JQ001' then
+      -- Dropped meanwhile.
+    end;
+  end loop;
+
+  foreach target in array targets loop
+    lane := (target.id << 16) + priority + 32768;
+    clock := _register_producer(lane);
+    if priority <> 0 or group_key is not null then
+      perform _add_lane(lane, ordered => group_key is not null);
+    end if;
+  end loop;
+  run_at := case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+    headers, payload
+  )
+  select (t.id << 16) + priority + 32768, run_at, clock, t.version,
+    case when group_key is not null then 0 end,
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
+    headers, payload
+  from unnest(targets) t;
+  if run_at < clock + interval '1 minute' then
+    perform _notify_if_idle(t.id) from unnest(targets) t;
+  end if;
+  return cardinality(targets)::bigint;
+end
+$$;
+
+comment on function publish is
+  'Puts a job into each queue that has a subscription matching the topic, one however many match, '
+  'all in the caller''s transaction. Answers how many queues have it: 0 if nobody listens, or '
+  'JQ004 with strict. The headers get {"topic": topic} unless they have that key. A dedup_key '
+  'counts in each queue for itself, as in enqueue; one that holds it already is counted too. '
+  'Where a queue has a policy, this goes before group_key, and singleton before dedup_mode. '
+  'Attempts and retries are those of each queue. Errors: as enqueue, JQ004, 22023.';
+
+-- subscribe: lets a queue have a job for everything that is published under matching topics.
+--
+-- Locks:  as _lock_queue_table; the queue's row, so that an old snapshot cannot subscribe a queue that
+--         is gone.
+-- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern; 40001 above READ COMMITTED if
+--         another transaction has just changed the queue or its subscriptions.
+create or replace function subscribe(pattern text, queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('subscribe');
+  perform _check_pattern(pattern);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  perform from queue q where q.version = target.version for share;
+  insert into subscription (queue_id, pattern, created_at)
+  values (target.id, subscribe.pattern, _now())
+  on conflict do nothing;
+  return found;
+end
+$$;
+
+comment on function subscribe is
+  'Lets a queue have a job for everything that is published under a topic that matches the '
+  'pattern. Words as in a topic, with dots between; * stands for exactly one word, # for any '
+  'number of them, none included. Answers false if the queue had this pattern already. Errors: '
+  'JQ001, 22023; 40001 above READ COMMITTED if another transaction has just changed the queue.';
+
+-- test_routing: which queues would get a job published under a topic, and by which patterns.
+--
+-- Locks:  none.
+-- Raises: 22023 for a bad topic.
+create or replace function test_routing(topic text)
+returns table (queue text, pattern text)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+begin
+  perform _check_topic(topic);
+  return query
+  select q.name, r.pattern
+  from _routes(topic) r
+  join queue q on q.id = r.queue_id and q.current
+  order by q.name, r.pattern;
+end
+$$;
+
+comment on function test_routing is
+  'Which queues would get a job published under the topic, and by which patterns: one row for '
+  'each (queue, pattern). Publishes nothing. Errors: 22023.';
+
+-- unsubscribe: takes a pattern back from a queue.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern.
+-- Notes:  Jobs that the queue has already stay.
+create or replace function unsubscribe(pattern text, queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('unsubscribe');
+  perform _check_pattern(pattern);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  delete from subscription s
+  where s.queue_id = target.id and s.pattern = unsubscribe.pattern collate "C";
+  return found;
+end
+$$;
+
+comment on function unsubscribe is
+  'Takes a pattern back from a queue, word for word as it was given to subscribe; jobs that are '
+  'there stay. Answers false if the queue had it not. Errors: JQ001, 22023.';
+
+-- _dead_tree_ids: dead jobs, and all that belong to their trees as far as these are dead: from the
+-- highest dead ancestor down. The given ones come first.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Without orphans those are left out whose tree hangs from a job that is gone.
+create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  family bigint[];
+begin
+  if not exists (
+    select from dead_job d where d.id = any (ids) and num_nonnulls(d.linked, d.parent_id) > 0)
+  then
+    return ids;
+  end if;
+  family := array(
+    with recursive up (id, parent_id) as (
+      select d.id, d.parent_id from dead_job d where d.id = any (ids)
+      union
+      select d.id, d.parent_id
+      from up u
+      cross join lateral (
+        select x.id, x.parent_id from dead_job x where x.id = u.parent_id offset 0
+      ) d
+    ), down (id) as (
+      select u.id
+      from up u
+      where not exists (select from dead_job d where d.id = u.parent_id offset 0)
+        and (orphans or u.parent_id is null
+          or exists (select from job j where j.id = u.parent_id offset 0))
+      union
+      select d.id
+      from down t
+      cross join lateral (
+        select x.on_id from link x where x.job_id = t.id and x.child offset 0
+      ) l
+      cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
+    )
+    select d.id from down d order by d.id);
+  return case when orphans then ids || array(select unnest(family) except select unnest(ids))
+    else family end;
+end
+$$;
+
+comment on function _dead_tree_ids is 'Dead jobs and what is dead of their trees. Private.';
+
+-- _enqueue_dead_letter: puts the job that a dead letter tells of into its queue again, into its group's line.
+--
+-- Locks:  as _register_producer.
+-- Raises: nothing: the letter has been checked (_check_dead_letter).
+-- Notes:  As with redrive, whom a policy would turn away comes in, and waits in the group.
+create or replace function _enqueue_dead_letter(
+  target queue,
+  payload jsonb,
+  headers jsonb,
+  group_key text
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane constant bigint := (target.id << 16) + 32768;
+  clock constant timestamptz := _register_producer(lane);
+  job_id bigint;
+begin
+  if target.policy not in ('standard', 'short') then
+    group_key := coalesce(group_key, '');
+  end if;
+  if group_key is not null then
+    perform _add_lane(lane, ordered => true);
+  end if;
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, expires_at, keep_done, group_key, headers, payload
+  )
+  values (
+    lane, clock, clock, target.version, case when group_key is not null then 0 end,
+    clock + target.expires_in, target.keep_done, group_key, headers, payload
+  )
+  returning id into job_id;
+  perform _notify_if_idle(target.id);
+  return job_id;
+end
+$$;
+
+comment on function _enqueue_dead_letter is 'Makes a new job of a dead letter; answers its id. Private.';
+
+-- _lock_dead_jobs: the dead jobs that redrive and discard_dead are about, locked.
+--
+-- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them.
+-- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
+--         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
+-- Notes:  A dropped queue can be named too, as long as no other has its name: its dead are still
+--         there to be discarded.
+--         Those that died in one instant come in no order: sorting them by id read all of them.
+create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+  target bigint;
+  missing bigint;
+begin
+  if num_nonnulls(dead_ids, queue) <> 1 then
+    raise exception 'give either dead_ids or queue' using errcode = '22023';
+  end if;
+  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
+    raise exception 'dead_ids must not hold nulls' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative' using errcode = '22023';
+  end if;
+  if n is not null and queue is null then
+    raise exception 'n is for a whole queue' using errcode = '22023';
+  end if;
+  if queue is not null then
+    select q.id into target
+    from queue q
+    where q.name = _lock_dead_jobs.queue collate "C"
+    order by q.current desc, q.version desc
+    limit 1;
+    if not found then
+      perform _find_queue(queue);
+    end if;
+    select coalesce(array_agg(x.id order by x.id), '{}') into ids
+    from (
+      select d.id
+      from dead_job d
+      where d.queue_id = target
+      order by d.dead_at
+      limit n
+      for update skip locked
+    ) x;
+    return ids;
+  end if;
+  select coalesce(array_agg(x.id), '{}') into ids
+  from (
+    select d.id from dead_job d where d.id = any (dead_ids) order by d.id for update
+  ) x;
+  select * into missing from (select unnest(dead_ids) except select unnest(ids)) u limit 1;
+  if found then
+    raise exception 'no such dead job'
+      using errcode = 'JQ003',
+        detail = format('job %s', missing),
+        hint = 'It never died, or was redriven, discarded or purged meanwhile. Nothing was done.';
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _lock_dead_jobs is
+  'Ids of the named dead jobs, or of the first n of a queue, locked, ascending. Private.';
+
+-- _lock_dead_trees: dead jobs of a queue that are locked already, with their families, ascending;
+-- without those that cannot come back whole.
+--
+-- Locks:  the dead rows, skipping those that others hold: they are redriving the same tree.
+-- Raises: nothing.
+create or replace function _lock_dead_trees(ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  family constant bigint[] := _dead_tree_ids(ids, orphans => false);
+  locked bigint[];
+begin
+  if family = ids then
+    return ids;
+  end if;
+  locked := array(
+    select d.id from dead_job d where d.id = any (family) order by d.id for update skip locked);
+  return array(
+    select d.id
+    from dead_job d
+    where d.id = any (locked)
+      and coalesce(d.tree_id, d.id) <> all (array(
+        select coalesce(x.tree_id, x.id)
+        from dead_job x
+        where x.id = any (array(select unnest(family) except select unnest(locked)))))
+    order by d.id);
+end
+$$;
+
+comment on function _lock_dead_trees is 'Dead jobs with their families, if all can be had. Private.';
+
+-- blocked_groups: the groups that wait because one of their jobs died.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function blocked_groups()
+returns table (queue text, group_key text, job_id bigint, error text, dead_at timestamptz)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  select q.name, d.group_key, d.id, d.error, d.dead_at
+  from queue q
+  cross join lateral (select * from dead_job x where x.queue_id = q.id and x.blocks offset 0) d
+  where q.current
+  order by q.name, d.group_key, d.id;
+end
+$$;
+
+comment on function blocked_groups is
+  'Dead jobs that block their group (dead_group ''block''): (queue, group_key, job_id, error, '
+  'dead_at), by queue and group. unblock_group, redrive or discard_dead lets the group go on.';
+
+-- discard_dead: removes dead jobs for good.
+--
+-- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. As
+--         _unpark_group_jobs.
+-- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0
+--         and n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
+-- Notes:  All or none. A group that one of them blocked goes on.
+create or replace function discard_dead(
+  dead_ids bigint[] default null,
+  queue text default null,
+  n integer default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
+  ends loose_end[];
+begin
+  perform _check_caller('discard_dead');
+  with removed as (
+    delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
+  )
+  select array_agg(row(r.id, r.queue_id, null, r.group_key, true)::loose_end)
+  into ends
+  from removed r
+  where r.blocks;
+  perform _unpark_group_jobs(ends);
+  perform _delete_links(ids);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function discard_dead is
+  'Removes dead jobs for good: those named, or the n (null: all) of a queue that died first. All '
+  'or none. Answers how many. Errors: JQ001, JQ003, 22023.';
+
+-- redrive: brings dead jobs back to life, under their old ids, with all their attempts before them.
+--
+-- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. A
+--         producer's locks in their lanes (_register_producer). As _restore_links.
+-- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0, n
+--         without a queue and dry_run null; JQ001 no such queue, or the queue of a job is gone;
+--         JQ003 if one of dead_ids is not dead, or its parent has ended.
+-- Notes:  All or none. A tree comes back whole, as far as it is dead, whichever member is named; of
+--         a whole queue only trees whose parent has not ended. The token goes on from where it was,
+--         so a worker that still holds the old lease stays locked out. The dedup key is dropped:
+--         somebody else may hold it by now. Expiry counts anew from now. In its group a job has its
+--         old place in the line.
+create or replace function redrive(
+  dead_ids bigint[] default null,
+  queue text default null,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
+  ids bigint[];
+  id_in_question bigint;
+  lane bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz := _now();
+begin
+  perform _check_caller('redrive');
+  if dry_run is null then
+    raise exception 'dry_run must not be null' using errcode = '22023';
+  end if;
+  ids := _lock_dead_jobs(wanted, queue, n);
+  if queue is not null then
+    ids := _lock_dead_trees(ids);
+  end if;
+  select x.id into id_in_question
+  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
+  where not exists (select from queue q where q.id = x.queue_id and q.current)
+  order by x.id
+  limit 1;
+  if found then
+    raise exception 'the queue of a job is gone'
+      using errcode = 'JQ001',
+        detail = format('job %s', id_in_question),
+        hint = 'Discard it, or enqueue its payload into another queue.';
+  end if;
+
+  if not dry_run then
+    for lane, ordered, linked in
+      select (d.queue_id << 16) + d.priority + 32768, bool_or(d.group_key is not null),
+        coalesce(bool_or(d.linked), false)
+      from dead_job d where d.id = any (ids) group by 1 order by 1
+    loop
+      stamp := _register_producer(lane);
+      perform _add_lane(lane, ordered, linked);
+    end loop;
+    with removed as (
+      delete from dead_job d where d.id = any (ids) returning d.*
+    ), unblocked as (
+      insert into passed_over (queue_id, group_key)
+      select distinct r.queue_id, r.group_key from removed r where r.blocks
+    )
+    insert into job (
+      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, awaited, token, attempt,
+      last_error, expires_at, expires_in, keep_done, redrives, group_key, linked, parent_id,
+      on_dead, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, headers, payload
+    )
+    overriding system value
+    select r.id, (r.queue_id << 16) + r.priority + 32768, stamp,
+      case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
+      case when r.group_key is not null then 2 end, r.group_key is not null, r.token, 0, r.error,
+      stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
+      coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
+      r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
+      r.retry_jitter, r.headers, r.payload
+    from removed r
+    cross join lateral (
+      select v.expires_in from queue v where v.version = r.settings offset 0
+    ) q;
+    if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
+    then
+      perform _restore_links(ids);
+    end if;
+    perform _notify_job_queues(ids);
+  end if;
+  return query
+  select u.ordinal, u.id, 'redriven'
+  from unnest(coalesce(wanted, ids)) with ordinality u(id, ordinal);
+end
+$$;
+
+comment on function redrive is
+  'Brings dead jobs back: those named, or the n (null: all) of a queue that died first. Same ids, '
+  'all attempts anew, redrives raised by one, dedup key dropped. All or none; with dry_run '
+  'nothing changes. Answers one row per job: (ordinal from 1, job_id, outcome ''redriven''). '
+  'Errors: JQ001, JQ003, 22023.';
+
+-- redrive_queue: replays the dead letters that wait in a dead letter queue: each becomes a new job
+-- in the queue in which it died.
+--
+-- Locks:  the letters, skipping those that others hold; as enqueue in the queues of origin, and as
+--         _record_link_outcome for letters that others wait for.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
+-- Notes:  All or none. Takes letters that are ready, in run order. Jobs that are no letters are
+--         left alone. Payload and headers come back, with the queue's settings of today; the old
+--         job's own settings, priority and dedup key are not in the letter. The letter is removed,
+--         even where its queue keeps history.
+create or replace function redrive_queue(
+  dead_letter_queue text,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(dead_letter_queue);
+  clock constant timestamptz := _now();
+  letter record;
+  payload jsonb;
+  headers jsonb;
+  linked boolean;
+begin
+  perform _check_caller('redrive_queue');
+  if dry_run is null then
+    raise exception 'dry_run must not be null' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative' using errcode = '22023';
+  end if;
+  ordinal := 0;
+  for letter in
+    select x.id, x.payload
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between target.id << 16 and (target.id << 16) + 65535
+      order by l.id desc
+    ) lane
+    cross join lateral (
+      select j.id, j.payload
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at <= clock
+        and j.lease_until is null
+        and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+        and jsonb_typeof(j.payload -> 'queue') = 'string'
+        and j.payload ? 'payload'
+      order by j.run_at, j.id
+      limit n
+      for update skip locked
+    ) x
+    limit n
+  loop
+    ordinal := ordinal + 1;
+    letter_id := letter.id;
+    queue := letter.payload ->> 'queue';
+    job_id := null;
+    payload := letter.payload -> 'payload';
+    headers := nullif(letter.payload -> 'headers', 'null');
+    perform _check_dead_letter(letter.id, queue, payload, headers);
+    if not dry_run then
+      delete from job j where j.id = letter.id returning j.linked into linked;
+      if linked or _pending_link_flags() is not null then
+        perform _delete_links(array[letter.id]);
+        perform _record_link_outcome(array[letter.id], 'acked');
+      end if;
+      job_id := _enqueue_dead_letter(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
+    end if;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function redrive_queue is
+  'Replays the first n (null: all) ready dead letters of a dead letter queue, all or none: each '
+  'becomes a new job in the queue that it names. With dry_run nothing changes. Answers one row '
+  'per letter: (ordinal from 1, letter_id, queue, job_id of the new job, null in a dry run). '
+  'Errors: JQ001, JQ007, 22023, DETAIL naming the letter that cannot be replayed.';
+
+-- unblock_group: lets a group go on whose dead job blocks it.
+--
+-- Locks:  the dead rows; as _unpark_group_jobs.
+-- Raises: JQ001 no such queue; 22023 for nulls.
+-- Notes:  The dead jobs stay among the dead. To run one of them again instead, redrive it: it comes
+--         before those that wait. discard_dead lets the group go on, too.
+create or replace function unblock_group(queue text, group_key text)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  unblocked bigint;
+begin
+  perform _check_caller('unblock_group');
+  if group_key is null then
+    raise exception 'group_key must not be null' using errcode = '22023';
+  end if;
+  update dead_job d
+  set blocks = false
+  where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
+  get diagnostics unblocked = row_count;
+  if unblocked > 0 then
+    perform _unpark_group_jobs(array(
+      select row(0, target.id, null, unblock_group.group_key, true)::loose_end
+      from generate_series(1, target.group_limit)));
+  end if;
+  return unblocked;
+end
+$$;
+
+comment on function unblock_group is
+  'Lets a group go on that dead jobs block (dead_group ''block''); they stay among the dead. '
+  'Answers how many blocked it, 0 if none did. Errors: JQ001, 22023.';
+
+-- _cancel_subtree: ends a job and all its descendants, whether they run or not, and answers how
+-- many; null, and nothing is done, if it has any and must not.
+--
+-- Locks:  their rows, all at once; as _finish_jobs.
+-- Raises: nothing.
+-- Notes:  Looks again once it has the locks: until then children may come.
+--         Others lock the jobs of a tree in their own order. So it takes at once all that do not
+--         run, before a claim can have them, and waits for those that run only for a moment, less
+--         than it takes to notice a deadlock. Then it lets go of all, and tries again. After two
+--         seconds it waits as everybody does: two callers may each hold what the other one needs.
+create or replace function _cancel_subtree(job_id bigint, cascade boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  patience constant text := current_setting('lock_timeout');
+  hurry_until constant timestamptz := clock_timestamp()
+    + least(nullif(patience::interval, '0'), interval '2 seconds');
+  hurries boolean;
+  family bigint[];
+  ended job[];
+begin
+  loop
+    hurries := clock_timestamp() < hurry_until;
+    begin
+      if hurries then
+        perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
+      end if;
+      family := _subtree_ids(array[_cancel_subtree.job_id]);
+      loop
+        if cardinality(family) > 1 and not cascade then
+          perform set_config('lock_timeout', patience, true);
+          return null;
+        end if;
+        perform from job j
+        where j.id = any (family) and j.lease_until is null
+        for update skip locked;
+        perform
+        from unnest(family) u (id)
+        cross join lateral (select from job j where j.id = u.id for update) locked;
+        exit when not exists (
+          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(family));
+        family := _subtree_ids(array[_cancel_subtree.job_id]);
+      end loop;
+      perform set_config('lock_timeout', patience, true);
+      exit;
+    exception when lock_not_available then
+      if not hurries then
+        raise;
+      end if;
+    end;
+  end loop;
+  with removed as (
+    delete from job j where j.id = any (family) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  if ended is null then
+    return 0::bigint;
+  end if;
+  perform _finish_jobs(ended, 'cancelled');
+  return cardinality(ended)::bigint;
+end
+$$;
+
+comment on function _cancel_subtree is
+  'Cancels a job and its descendants; answers how many, null if it must not. Private.';
+
+-- _merge_queue_settings: the settings of a queue, made from given ones, from those before, and from the
+-- defaults.
+--
+-- Locks:  none; callers hold _lock_queue_table.
+-- Raises: 22023 for bad values and unknown settings in reset; JQ001 no such dead letter queue;
+--         JQ004 dead letters would go round in a circle.
+-- Notes:  The one place that knows the defaults. before is null for a new queue.
+create or replace function _merge_queue_settings(
+  before queue,
+  max_attempts integer,
+  visibility_timeout interval,
+  retry_backoff text,
+  retry_factor double precision,
+  retry_delay interval,
+  retry_max_delay interval,
+  retry_jitter numrange,
+  expires_in interval,
+  keep_done interval,
+  keep_dead interval,
+  dead_letter_queue text,
+  policy text,
+  max_running integer,
+  rate_limit integer,
+  rate_interval interval,
+  group_limit integer,
+  dead_group text,
+  notify boolean,
+  max_payload integer,
+  reset text[]
+)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s queue := before;
+  unknown text;
+begin
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_duration('keep_done', keep_done, forever => true);
+  perform _check_duration('keep_dead', keep_dead, forever => true);
+  if not max_payload between 1 and 268435455 then
+    raise exception 'max_payload is out of range'
+      using errcode = '22023',
+        detail = format('max_payload = %s', max_payload),
+        hint = 'It is 1 to 268435455 bytes, the most a jsonb value holds.';
+  end if;
+  perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
+  select r into unknown
+  from unnest(reset) r
+  where r is null or r not in (
+    'max_attempts', 'visibility_timeout', 'retry_backoff', 'retry_factor', 'retry_delay',
+    'retry_max_delay', 'retry_jitter', 'expires_in', 'keep_done', 'keep_dead',
+    'dead_letter_queue', 'policy', 'max_running', 'rate_limit', 'rate_interval', 'group_limit',
+    'dead_group', 'notify', 'max_payload')
+  limit 1;
+  if found then
+    raise exception 'no such setting'
+      using errcode = '22023',
+        detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use the names of alter_queue''s arguments.';
+  end if;
+
+  if s.id is null or 'max_attempts' = any (reset) then
+    s.max_attempts := 5;
+  end if;
+  if s.id is null or 'visibility_timeout' = any (reset) then
+    s.visibility_timeout := '30 s';
+  end if;
+  if s.id is null or 'retry_backoff' = any (reset) then
+    s.retry_backoff := 'exponential';
+  end if;
+  if s.id is null or 'retry_factor' = any (reset) then
+    s.retry_factor := 2;
+  end if;
+  if s.id is null or 'retry_delay' = any (reset) then
+    s.retry_delay := '500 ms';
+  end if;
+  if s.id is null or 'retry_max_delay' = any (reset) then
+    s.retry_max_delay := '5 min';
+  end if;
+  if s.id is null or 'retry_jitter' = any (reset) then
+    s.retry_jitter := '[0.8,1.2]';
+  end if;
+  if 'expires_in' = any (reset) then
+    s.expires_in := null;
+  end if;
+  if 'keep_done' = any (reset) then
+    s.keep_done := null;
+  end if;
+  if s.id is null or 'keep_dead' = any (reset) then
+    s.keep_dead := '336 hours';
+  end if;
+  if 'dead_letter_queue' = any (reset) then
+    s.dead_letter_queue_id := null;
+  end if;
+  if s.id is null or 'policy' = any (reset) then
+    s.policy := 'standard';
+  end if;
+  if 'max_running' = any (reset) then
+    s.max_running := null;
+  end if;
+  if 'rate_limit' = any (reset) then
+    s.rate_limit := null;
+  end if;
+  if s.id is null or 'rate_interval' = any (reset) then
+    s.rate_interval := '1 s';
+  end if;
+  if s.id is null or 'group_limit' = any (reset) then
+    s.group_limit := 1;
+  end if;
+  if s.id is null or 'dead_group' = any (reset) then
+    s.dead_group := 'skip';
+  end if;
+  if s.id is null or 'notify' = any (reset) then
+    s.notify := true;
+  end if;
+  if s.id is null or 'max_payload' = any (reset) then
+    s.max_payload := 1048576;
+  end if;
+
+  s.max_attempts := coalesce(max_attempts, s.max_attempts);
+  s.visibility_timeout := coalesce(_fixed_interval(visibility_timeout), s.visibility_timeout);
+  s.retry_backoff := coalesce(retry_backoff, s.retry_backoff);
+  s.retry_factor := coalesce(retry_factor, s.retry_factor);
+  s.retry_delay := coalesce(_fixed_interval(retry_delay), s.retry_delay);
+  s.retry_max_delay := coalesce(_fixed_interval(retry_max_delay), s.retry_max_delay);
+  s.retry_jitter := coalesce(retry_jitter, s.retry_jitter);
+  s.expires_in := coalesce(_fixed_interval(expires_in), s.expires_in);
+  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(keep_done), s.keep_done), '0');
+  s.keep_dead := coalesce(_fixed_interval_or_inf(keep_dead), s.keep_dead);
+  s.policy := coalesce(policy, s.policy);
+  s.max_running := coalesce(max_running, s.max_running);
+  s.rate_limit := coalesce(rate_limit, s.rate_limit);
+  s.rate_interval := coalesce(_fixed_interval(rate_interval), s.rate_interval);
+  s.group_limit := coalesce(group_limit, s.group_limit);
+  s.dead_group := coalesce(dead_group, s.dead_group);
+  s.notify := coalesce(notify, s.notify);
+  s.max_payload := coalesce(max_payload, s.max_payload);
+
+  if dead_letter_queue is not null then
+    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+    if exists (
+      with recursive way (id) as (
+        select s.dead_letter_queue_id
+        union
+        select q.dead_letter_queue_id from way w join queue q on q.id = w.id and q.current
+      )
+      select from way w where w.id = s.id)
+    then
+      raise exception 'dead letters would go round in a circle'
+        using errcode = 'JQ004',
+          detail = format('dead_letter_queue "%s"', dead_letter_queue),
+          hint = 'Name a queue whose own dead letters do not come back to this one.';
+    end if;
+  end if;
+  if s.group_limit > 1 and s.policy not in ('standard', 'short') then
+    raise exception 'the policy lets one job of a key run'
+      using errcode = '22023',
+        detail = format('policy = "%s", group_limit = %s', s.policy, s.group_limit),
+        hint = 'Reset one of the two.';
+  end if;
+  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
+    raise exception 'dead letters cannot block a group'
+      using errcode = '22023',
+        detail = 'dead_group = "block", with a dead_letter_queue',
+        hint = 'Reset one of the two: only what stays among the dead blocks.';
+  end if;
+  return s;
+end
+$$;
+
+comment on function _merge_queue_settings is
+  'Settings of a queue after a change: what is given, else the default where reset names it or '
+  'the queue is new, else what was before. Private.';
+
+-- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
+-- wanted.
+--
+-- Locks:  the rows, in the order of _subtree_ids; as _release_keys_and_slots, _delete_links and _record_link_outcome.
+-- Raises: nothing.
+-- Notes:  Their children elsewhere go on, as jobs without a parent.
+create or replace function _remove_jobs(queue_id bigint, running boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  gone bigint[];
+  linked bigint[];
+  ends loose_end[];
+begin
+  with removed as (
+    delete from job j
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.lane_id between _remove_jobs.queue_id << 16 and (_remove_jobs.queue_id << 16) + 65535
+        and x.lane_id > 0
+        and (running or x.lease_until is null or x.lease_until <= clock)
+      order by case when x.turn = 4 then -x.id end nulls first, x.id
+      for update
+    ))
+    returning j.id, j.linked,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+  )
+  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
+    array_agg(r.loose) filter (where (r.loose).job_id > 0)
+  into gone, linked, ends
+  from removed r;
+  perform _release_keys_and_slots(ends, undone => true);
+  perform _delete_links(linked);
+  perform _record_link_outcome(gone, 'cancelled');
+  return coalesce(cardinality(gone), 0)::bigint;
+end
+$$;
+
+comment on function _remove_jobs is 'Removes the jobs of a queue; answers how many. Private.';
+
+-- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
+--         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
+--         the transaction is not READ COMMITTED.
+-- Notes:  Null leaves a setting as it is; reset names those that go back to their default. Jobs
+--         keep the settings they were enqueued under, but notify, keep_dead and dead_letter_queue
+--         are the queue's own and hold at once.
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  made queue;
+begin
+  perform _check_caller('alter_queue');
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  before := _find_queue(queue);
+  perform _check_options(options);
+  made := _merge_queue_settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
+    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
+    notify, max_payload, reset);
+  if made is not distinct from before then
+    return false;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  made.created_at := _now();
+  insert into queue overriding system value values (made.*);
+  if (made.max_running, made.rate_limit, made.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim counts anew.
+    delete from throttle t where t.queue_id = made.id;
+  end if;
+  if made.group_limit > before.group_limit then
+    -- What is left over is for the housekeeping of claims.
+    perform _defer_group_unparks(made);
+    perform _retry_unparks(made.id, 1000);
+  end if;
+  return true;
+end
+$$;
+
+comment on function alter_queue is
+  'Changes settings of a queue. Null leaves one as it is; reset names those to put back to their '
+  'default, as in reset => ''{expires_in}''. Live jobs keep the settings they have, except that '
+  'notify, keep_dead and dead_letter_queue hold at once. Settings as in create_queue. Answers '
+  'whether anything changed. Errors: JQ001, JQ004, JQ005, 22023; 25001 with a '
+  'dead_letter_queue above READ COMMITTED.';
+
+-- cancel: ends a job that nobody wants any more, also while it runs.
+--
+-- Locks:  as _cancel_subtree.
+-- Raises: 22023 for nulls.
+-- Notes:  A running handler learns it from its next heartbeat or ack: 'gone'. The job becomes
+--         history if its queue keeps any. Looks again if a producer has just replaced it.
+create or replace function cancel(job_id bigint, cascade boolean default false)
 returns text
 language plpgsql
-immutable
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  cancelled bigint;
+begin
+  perform _check_caller('cancel');
+  if cascade is null then
+    raise exception 'cascade must not be null' using errcode = '22023';
+  end if;
+  loop
+    cancelled := _cancel_subtree(job_id, cascade);
+    if cancelled is null then
+      return 'has children';
+    elsif cancelled > 0 then
+      return 'cancelled';
+    end if;
+    exit when _job_state(job_id) = 'gone';
+  end loop;
+  return 'gone';
+end
+$$;
+
+comment on function cancel is
+  'Ends a job, whether it runs or not; a running handler is told ''gone'' by its next heartbeat '
+  'or ack. With cascade its descendants too. Answers ''cancelled'', ''has children'' (unfinished '
+  'ones, and no cascade: nothing is done), or ''gone'' if there is no such live job. Errors: '
+  '22023.';
+
+-- cancel_tree: ends a whole tree of jobs, whichever member of it is named.
+--
+-- Locks:  as _cancel_subtree.
+-- Raises: 22023 for null.
+-- Notes:  If the root is gone, what is left below the job itself ends.
+create or replace function cancel_tree(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  root bigint;
+begin
+  perform _check_caller('cancel_tree');
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select (select r.id from job r where r.id = j.tree_id) into root
+  from job j
+  where j.id = cancel_tree.job_id;
+  return _cancel_subtree(coalesce(root, job_id), cascade => true);
+end
+$$;
+
+comment on function cancel_tree is
+  'Ends all live jobs of the tree that the job belongs to, from its root, whether they run or not. '
+  'Answers how many; 0 if there is no such live job. Errors: 22023.';
+
+-- create_queue: makes a queue, unless one of that name is there already.
+--
+-- Locks:  as _lock_queue_table, if there is none.
+-- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
+--         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
+-- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
+--         deploy scripts may call this each time.
+create or replace function create_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  made queue;
+begin
+  perform _check_caller('create_queue');
+  perform _check_queue_name(queue);
+  perform _check_options(options);
+  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
+    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
+    notify, max_payload, '{}');
+  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
+    return false;
+  end if;
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  -- Again, now that a dead letter queue cannot go.
+  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
+    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
+    notify, max_payload, '{}');
+  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  made.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  made.current := true;
+  made.name := queue;
+  made.paused := false;
+  made.created_at := _now();
+  insert into queue overriding system value values (made.*)
+  on conflict (name) where current do nothing;
+  if not found then
+    return false;
+  end if;
+  insert into lane (id) values ((made.id << 16) + 32768);
+  return true;
+end
+$$;
+
+comment on function create_queue is
+  'Makes a queue. Name: 1 to 100 bytes of ASCII letters, digits and _ - . : /, the '
+  'beginning "pgq." is reserved. Settings and defaults: max_attempts 5 runs, visibility_timeout '
+  '30 s, retry_backoff exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, '
+  'retry_jitter [0.8,1.2], expires_in none, keep_done 0 (no history of done jobs), keep_dead 14 '
+  'days, dead_letter_queue none (dead jobs go to dead_jobs), notify true, max_payload 1048576 '
+  'bytes. Answers true if made, false if it was there (left unchanged). Errors: 22023, JQ001, '
+  'JQ005; 25001 with a dead_letter_queue above READ COMMITTED.';
+
+-- drop_queue: removes a queue, with force also its live jobs, running ones included.
+--
+-- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
+--         _remove_jobs; then its rows of lane, mark, throttle and passed_over.
+-- Raises: JQ001 no such queue; JQ004 it has jobs, or is the dead letter queue of another; 22023 for
+--         nulls; 25001 if the transaction is not READ COMMITTED.
+-- Notes:  Dead and done jobs stay for as long as its settings said. What a producer commits that
+--         was open meanwhile belongs to no queue any more: sweep puts it among the dead, reason
+--         'queue dropped'. The old settings stay in table queue, for these rows.
+create or replace function drop_queue(queue text, force boolean default false)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  perform _check_caller('drop_queue');
+  if force is null then
+    raise exception 'force must not be null' using errcode = '22023';
+  end if;
+  perform _lock_queue_table(linking => true);
+  target := _find_queue(queue);
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'the queue takes the dead letters of another'
+      using errcode = 'JQ004',
+        detail = format('queue "%s", dead letters of "%s"', queue, other),
+        hint = 'Give that one another dead_letter_queue with alter_queue first.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between target.id << 16 and (target.id << 16) + 65535 and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Let them finish, or drop it with force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  delete from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
+  delete from throttle t where t.queue_id = target.id;
+  delete from passed_over p where p.queue_id = target.id;
+  delete from mark m where m.lane_id between target.id << 16 and (target.id << 16) + 65535;
+  delete from mark m where m.lane_id = -target.id;
+  return dropped;
+end
+$$;
+
+comment on function drop_queue is
+  'Removes a queue and its subscriptions. With force its live jobs go too, running ones included; '
+  'without, it must have none. Dead and done jobs stay for their time. Answers how many jobs went. '
+  'Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.';
+
+-- pause_children: holds the children of a job back until resume_children.
+--
+-- Locks:  as suspend, for each.
+-- Raises: 22023 for null.
+-- Notes:  Children that run go on: a lease that runs out could not be swept otherwise.
+create or replace function pause_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  children bigint[];
+begin
+  perform _check_caller('pause_children');
+  if pause_children.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select array_agg(j.id order by j.id) into children
+  from link l
+  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
+  where l.job_id = pause_children.job_id
+    and l.child
+    and j.lease_until is null
+    and (j.run_at < 'infinity' or j.turn > 2);
+  return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
+end
+$$;
+
+comment on function pause_children is
+  'Holds back the children of a job that do not run, until resume_children or resume. Answers how '
+  'many. Errors: 22023.';
+
+-- pause_queue: claims of the queue find nothing from now on. Running jobs go on, enqueue works.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  Stored: it outlives restarts. A claim whose statement began earlier may still take jobs.
+create or replace function pause_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('pause_queue');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  update queue q set paused = true where q.version = target.version and not q.paused;
+  return found;
+end
+$$;
+
+comment on function pause_queue is
+  'From now on claims of the queue find nothing; running jobs go on and enqueue works. Answers '
+  'false if it was paused already. Errors: JQ001, 22023.';
+
+-- promote: lets a scheduled or retrying job run now.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
+-- Raises: 22023 for null.
+-- Notes:  Looks again if somebody has given the job another priority meanwhile, or replaced it: its
+--         new run_at must be announced in the lane that it is in.
+create or replace function promote(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+  state text := _job_state(job_id);
+begin
+  perform _check_caller('promote');
+  while state = 'scheduled' loop
+    lane := (select j.lane_id from job j where j.id = promote.job_id);
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = stamp,
+      resume_at = case when j.resume_at <= stamp then j.resume_at end
+    where j.id = promote.job_id
+      and j.lane_id = lane
+      and j.lease_until is null
+      and j.run_at < 'infinity'
+      and j.run_at > stamp;
+    if found then
+      perform _notify_if_idle(lane >> 16);
+      return 'promoted';
+    end if;
+    state := _job_state(job_id);
+  end loop;
+  return state;
+end
+$$;
+
+comment on function promote is
+  'Lets a job that waits for its run time, or for its retry, run now. Answers ''promoted'', or the '
+  'state that stood in the way: ''ready'', ''running'', ''suspended'', ''gone''. A job '
+  'whose lease ran out counts as running until it is swept. Errors: 22023.';
+
+-- purge_queue: removes every job of a queue that does not run.
+--
+-- Locks:  as _remove_jobs; those that a claim is just taking are waited for and then left alone.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  Nothing of them is kept, neither as history nor as dead jobs. For those that wait for
+--         them they are cancelled.
+create or replace function purge_queue(queue text)
+returns bigint
+language plpgsql
+volatile
 security definer
 set search_path from current
 as $$
 begin
-  return '0.1.0';
+  perform _check_caller('purge_queue');
+  return _remove_jobs((_find_queue(queue)).id, running => false);
 end
 $$;
 
-comment on function min_client_version is
-  'Returns the oldest version of the Python package whose calls this schema supports, such as '
-  '0.1.0.';
+comment on function purge_queue is
+  'Removes every job of the queue that does not run: ready (also if its lease ran '
+  'out), scheduled, suspended. Nothing of them is kept. Answers how many. Errors: JQ001, 22023.';
+
+-- reprioritize: moves a job that does not run to another priority.
+--
+-- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
+-- Raises: 22023 for nulls and a priority out of range.
+-- Notes:  A ready job joins the end of its new lane, with a fresh run_at: claims do not look behind
+--         the mark. A running one stays: its retry would come back into a lane in which nobody has
+--         announced it. Looks again if a producer has just replaced the job.
+create or replace function reprioritize(job_id bigint, priority integer)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  before bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz;
+begin
+  perform _check_caller('reprioritize');
+  if priority is null or priority not between -32768 and 32767 then
+    raise exception 'priority is out of range'
+      using errcode = '22023',
+        detail = format('priority = %s', priority),
+        hint = 'It is -32768 to 32767; higher runs first.';
+  end if;
+  loop
+    select (j.lane_id & -65536) + priority + 32768, j.lane_id, j.group_key is not null,
+      coalesce(j.linked, false)
+    into lane, before, ordered, linked
+    from job j where j.id = reprioritize.job_id and j.lease_until is null;
+    exit when lane is null or lane = before;
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+    update job j
+    set lane_id = lane,
+      run_at = greatest(j.run_at, stamp),
+      resume_at = case when j.turn = 0 then coalesce(j.resume_at, j.run_at) else j.resume_at end,
+      turn = case when j.turn = 0 and j.run_at < 'infinity' then 2 else j.turn end,
+      awaited = j.awaited or j.turn is not null
+    where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
+    if found then
+      perform _notify_if_idle(lane >> 16);
+      return 'reprioritized';
+    end if;
+  end loop;
+  return _job_state(job_id);
+end
+$$;
+
+comment on function reprioritize is
+  'Gives a job that does not run another priority; a ready one joins the end of it. Answers '
+  '''reprioritized'', or its state if nothing changed: ''running'', ''ready'', ''scheduled'', '
+  '''suspended'', ''gone''. A job whose lease ran out counts as running until it is swept. '
+  'Errors: 22023.';
+
+-- resume: lets a suspended job run again, at its old run time or now.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
+-- Raises: 22023 for null.
+-- Notes:  Looks again, as promote does. In its group it has its old place in the line. One that was
+--         held because it had lost another job (on_dead) runs all the same.
+create or replace function resume(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+  state text := _job_state(job_id);
+begin
+  perform _check_caller('resume');
+  while state = 'suspended' loop
+    lane := (select j.lane_id from job j where j.id = resume.job_id);
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = case when j.turn is not null then j.resume_at end,
+      turn = case when j.turn is not null then 2 end,
+      on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      waits_for = null,
+      awaited = j.turn is not null or j.awaited
+    where j.id = resume.job_id
+      and j.lane_id = lane
+      and j.run_at = 'infinity'
+      and coalesce(j.turn, 0) < 3;
+    if found then
+      perform _notify_if_idle(lane >> 16);
+      return 'resumed';
+    end if;
+    state := _job_state(job_id);
+  end loop;
+  return state;
+end
+$$;
+
+comment on function resume is
+  'Lets a suspended job run again, at the run time that it had, or now if that is past. Answers '
+  '''resumed'', or its state if it was not suspended: ''ready'', ''scheduled'', ''waiting'', '
+  '''running'' or ''gone''. Errors: 22023.';
+
+-- resume_children: lets the suspended children of a job run again.
+--
+-- Locks:  as resume, for each.
+-- Raises: 22023 for null.
+-- Notes:  Also those that were suspended one by one.
+create or replace function resume_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  children bigint[];
+begin
+  perform _check_caller('resume_children');
+  if resume_children.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select array_agg(j.id order by j.id) into children
+  from link l
+  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
+  where l.job_id = resume_children.job_id
+    and l.child
+    and j.run_at = 'infinity' and coalesce(j.turn, 0) < 3;
+  return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
+end
+$$;
+
+comment on function resume_children is
+  'Lets the suspended children of a job run again. Answers how many. Errors: 22023.';
+
+-- resume_queue: lets a paused queue be claimed from again, and wakes its idle consumers.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for null.
+create or replace function resume_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_queue');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  update queue q set paused = false where q.version = target.version and q.paused;
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(target.id);
+  return true;
+end
+$$;
+
+comment on function resume_queue is
+  'Ends a pause_queue and wakes idle consumers. Answers false if the queue was not paused. '
+  'Errors: JQ001, 22023.';
+
+-- suspend: holds a job back until resume.
+--
+-- Locks:  the job's row; as _unpark_group_jobs.
+-- Raises: 22023 for null.
+-- Notes:  Its run_at becomes infinity, outside every scan: any number of suspended jobs costs
+--         claims nothing. In a group it is out of the line, and the next one may run. Looks again
+--         if a producer has just replaced the job.
+create or replace function suspend(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  state text;
+  ends loose_end[];
+begin
+  perform _check_caller('suspend');
+  loop
+    update job j
+    set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
+        else coalesce(j.resume_at, j.run_at) end,
+      run_at = 'infinity',
+      turn = case when j.turn is not null then 0 end,
+      waits_for = null
+    where j.id = suspend.job_id
+      and j.lease_until is null
+      and (j.run_at < 'infinity' or j.turn > 2)
+    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
+    if found then
+      perform _unpark_group_jobs(ends);
+      return 'suspended';
+    end if;
+    state := _job_state(job_id);
+    exit when state in ('suspended', 'running', 'gone');
+  end loop;
+  return state;
+end
+$$;
+
+comment on function suspend is
+  'Holds a job back until resume; expires_at still counts. Answers ''suspended'' (also if it was), '
+  '''running'' or ''gone''. A job whose lease ran out counts as running until it is swept. '
+  'Errors: 22023.';
+
+-- child_counts: how many children jobs have, and how these fare.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+create or replace function child_counts(job_ids bigint[])
+returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if job_ids is null then
+    raise exception 'job_ids must not be null' using errcode = '22023';
+  end if;
+  return query
+  select l.job_id, count(*), count(*) filter (where l.outcome is null),
+    count(*) filter (where j.run_at = 'infinity' and coalesce(j.turn, 0) < 3),
+    count(*) filter (where l.outcome = 'dead')
+  from link l
+  left join lateral (
+    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
+  ) j on l.outcome is null
+  where l.job_id = any (job_ids) and l.child
+  group by l.job_id
+  order by l.job_id;
+end
+$$;
+
+comment on function child_counts is
+  'How many children the given jobs have: one row for each that has any, (job_id, total, '
+  'unfinished, suspended, dead); suspended ones are unfinished too. Errors: 22023.';
+
+-- count_jobs: how many jobs there are, by queue and state.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 unknown state.
+-- Notes:  Exact, so it reads every job that it counts. queue_stats is the one to call often.
+create or replace function count_jobs(queue text default null, state text default null)
+returns setof job_count
+language plpgsql
+stable
+security definer
+set search_path from current
+set jit = off
+as $$
+begin
+  perform _check_filter(count_jobs.queue, count_jobs.state);
+  return query
+  select a.queue, a.state, count(*)
+  from all_jobs a
+  where (count_jobs.queue is null or a.queue = count_jobs.queue collate "C")
+    and (count_jobs.state is null or a.state = count_jobs.state)
+  group by a.queue, a.state
+  order by a.queue, a.state;
+end
+$$;
+
+comment on function count_jobs is
+  'Exact numbers of jobs: one row of job_count per queue and state that has any. Reads every job '
+  'it counts. Errors: JQ001, 22023.';
 
 -- get_job: one job, live, dead or done.
 --
@@ -9816,34 +9843,27 @@ comment on function list_jobs is
   'through; payload_has: what the payload contains, in the sense of @>. Answers rows of all_jobs. '
   'Errors: JQ001, 22023.';
 
--- count_jobs: how many jobs there are, by queue and state.
+-- min_client_version: returns the oldest version of the Python package whose calls this schema
+-- supports.
 --
 -- Locks:  none.
--- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  Exact, so it reads every job that it counts. queue_stats is the one to call often.
-create or replace function count_jobs(queue text default null, state text default null)
-returns setof job_count
+-- Raises: nothing.
+-- Notes:  A package that finds a schema newer than its own compares its version with this one.
+create or replace function min_client_version()
+returns text
 language plpgsql
-stable
+immutable
 security definer
 set search_path from current
-set jit = off
 as $$
 begin
-  perform _check_filter(count_jobs.queue, count_jobs.state);
-  return query
-  select a.queue, a.state, count(*)
-  from all_jobs a
-  where (count_jobs.queue is null or a.queue = count_jobs.queue collate "C")
-    and (count_jobs.state is null or a.state = count_jobs.state)
-  group by a.queue, a.state
-  order by a.queue, a.state;
+  return '0.1.0';
 end
 $$;
 
-comment on function count_jobs is
-  'Exact numbers of jobs: one row of job_count per queue and state that has any. Reads every job '
-  'it counts. Errors: JQ001, 22023.';
+comment on function min_client_version is
+  'Returns the oldest version of the Python package whose calls this schema supports, such as '
+  '0.1.0.';
 
 -- queue_stats: the state of a queue in one row, at a cost that does not grow with it.
 --
@@ -9956,45 +9976,70 @@ comment on function queue_stats is
   'One row of queue_state. No figure looks at more than `bound` rows of a priority; where that '
   'does not suffice it is a lower limit, and exact is false. Errors: JQ001, 22023.';
 
--- child_counts: how many children jobs have, and how these fare.
+-- schema_version: the release this schema is at.
 --
 -- Locks:  none.
--- Raises: 22023 for null.
-create or replace function child_counts(job_ids bigint[])
-returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+-- Raises: nothing.
+-- Notes:  What the functions are, not what the ledger says: the two are installed together. Not
+--         called version: an unqualified name would always mean PostgreSQL's own.
+create or replace function schema_version()
+returns text
 language plpgsql
-stable
+immutable
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
 as $$
-#variable_conflict use_column
 begin
-  if job_ids is null then
-    raise exception 'job_ids must not be null' using errcode = '22023';
-  end if;
-  return query
-  select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and coalesce(j.turn, 0) < 3),
-    count(*) filter (where l.outcome = 'dead')
-  from link l
-  left join lateral (
-    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
-  ) j on l.outcome is null
-  where l.job_id = any (job_ids) and l.child
-  group by l.job_id
-  order by l.job_id;
+  return '0002';
 end
 $$;
 
-comment on function child_counts is
-  'How many children the given jobs have: one row for each that has any, (job_id, total, '
-  'unfinished, suspended, dead); suspended ones are unfinished too. Errors: 22023.';
+comment on function schema_version is 'Release of this schema, such as 0001.';
+
+-- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
+-- except read privileges.
+--
+-- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
+-- Raises: nothing.
+-- Notes:  A new function is open to PUBLIC, and default privileges may open it to other roles. Read
+--         privileges stay because backups and monitoring depend on them. GRANT takes no parameters;
+--         the names come from the catalog and are quoted.
+create or replace function _apply_grants()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('revoke %s on %s from %s cascade', x.privilege, x.object,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+      except
+      select * from _required_privileges()
+    ) x
+  loop
+    execute statement;
+  end loop;
+  for statement in
+    select format('grant %s on %s to %s', x.privilege, x.object, x.grantee::regrole)
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from _granted_privileges() g
+    ) x
+  loop
+    execute statement;
+  end loop;
+end
+$$;
+
+comment on function _apply_grants is
+  'Grants what the recorded capabilities call for, and revokes all other privileges except read '
+  'privileges. Private.';
 
 -- _capability_privileges: returns the privileges that each capability consists of, with objects
 -- written as in _granted_privileges.
@@ -10024,6 +10069,42 @@ $$;
 comment on function _capability_privileges is
   'Returns the privileges that each capability consists of, with objects written as in '
   '_granted_privileges. Private.';
+
+-- _check_access: refuses a capability or role that is not there.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  current_user is the owner here: the callers are SECURITY DEFINER.
+create or replace function _check_access(role name, capability text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if role is null or capability is null then
+    raise exception 'role and capability must not be null' using errcode = '22023';
+  end if;
+  if capability not in ('producer', 'worker', 'observer', 'admin') then
+    raise exception 'no such capability'
+      using errcode = '22023',
+        detail = format('capability "%s"', left(capability, 200)),
+        hint = 'It is producer, worker, observer or admin.';
+  end if;
+  if not exists (select from pg_roles r where r.rolname = role) then
+    raise exception 'no such role'
+      using errcode = '22023',
+        detail = format('role "%s"', role),
+        hint = 'Make it with CREATE ROLE first; names are case-sensitive here.';
+  end if;
+  if role = current_user then
+    raise exception 'the owner may do everything already'
+      using errcode = '22023', detail = format('role "%s"', role);
+  end if;
+end
+$$;
+
+comment on function _check_access is 'Refuses an unknown capability or role (22023). Private.';
 
 -- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
 --
@@ -10073,27 +10154,6 @@ $$;
 comment on function _granted_privileges is
   'Returns the privileges that roles other than the owner hold in this schema. Private.';
 
--- _required_privileges: returns the privileges that the recorded capabilities call for.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  After a restore without owners, the new owner may have a recorded capability. It needs no
---         grant.
-create or replace function _required_privileges()
-returns table (grantee oid, object text, privilege text)
-language sql
-stable
-set search_path from current
-as $$
-  select distinct r.grantee, p.object, p.privilege
-  from _role_capabilities() r
-  join _capability_privileges() p on p.capability = r.capability
-  where r.grantee <> (select n.nspowner from pg_namespace n where n.nspname = current_schema())
-$$;
-
-comment on function _required_privileges is
-  'Returns the privileges that the recorded capabilities call for. Private.';
-
 -- _is_subscriber: returns whether this installation receives its rows by logical replication.
 --
 -- Locks:  none.
@@ -10112,6 +10172,43 @@ $$;
 
 comment on function _is_subscriber is
   'Returns whether this installation receives its rows by logical replication. Private.';
+
+-- _revoke_reads: revokes the read privileges that a role held only through a capability.
+--
+-- Locks:  as _apply_grants.
+-- Raises: nothing.
+-- Notes:  PostgreSQL does not record that a privilege was granted twice. A role that can read table
+--         job is taken to have GRANT SELECT ON ALL TABLES, and keeps the views. A role keeps USAGE
+--         on the schema while it holds any other privilege in it.
+create or replace function _revoke_reads(role regrole, capability text, prior_grants text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  reads_tables constant boolean := exists (
+    select from _granted_privileges() g where g.grantee = role and g.object = 'table job');
+  unused record;
+begin
+  for unused in
+    select p.object, p.privilege
+    from _capability_privileges() p
+    where p.capability = _revoke_reads.capability
+      and p.object <> all (prior_grants)
+      and p.object not in (select r.object from _required_privileges() r where r.grantee = role)
+      and not (reads_tables and p.privilege = 'SELECT')
+    order by p.privilege = 'USAGE'
+  loop
+    continue when unused.privilege = 'USAGE' and exists (
+      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
+    execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
+  end loop;
+end
+$$;
+
+comment on function _revoke_reads is
+  'Revokes the read privileges that a role held only through a capability. Private.';
 
 -- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
 --
@@ -10168,124 +10265,6 @@ $$;
 
 comment on function _sync_access_grants is
   'Brings access_grant up to date with the roles and privileges in the catalog. Private.';
-
--- _revoke_reads: revokes the read privileges that a role held only through a capability.
---
--- Locks:  as _apply_grants.
--- Raises: nothing.
--- Notes:  PostgreSQL does not record that a privilege was granted twice. A role that can read table
---         job is taken to have GRANT SELECT ON ALL TABLES, and keeps the views. A role keeps USAGE
---         on the schema while it holds any other privilege in it.
-create or replace function _revoke_reads(role regrole, capability text, prior_grants text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  reads_tables constant boolean := exists (
-    select from _granted_privileges() g where g.grantee = role and g.object = 'table job');
-  unused record;
-begin
-  for unused in
-    select p.object, p.privilege
-    from _capability_privileges() p
-    where p.capability = _revoke_reads.capability
-      and p.object <> all (prior_grants)
-      and p.object not in (select r.object from _required_privileges() r where r.grantee = role)
-      and not (reads_tables and p.privilege = 'SELECT')
-    order by p.privilege = 'USAGE'
-  loop
-    continue when unused.privilege = 'USAGE' and exists (
-      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
-    execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
-  end loop;
-end
-$$;
-
-comment on function _revoke_reads is
-  'Revokes the read privileges that a role held only through a capability. Private.';
-
--- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
--- except read privileges.
---
--- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
--- Raises: nothing.
--- Notes:  A new function is open to PUBLIC, and default privileges may open it to other roles. Read
---         privileges stay because backups and monitoring depend on them. GRANT takes no parameters;
---         the names come from the catalog and are quoted.
-create or replace function _apply_grants()
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  statement text;
-begin
-  for statement in
-    select format('revoke %s on %s from %s cascade', x.privilege, x.object,
-      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
-    from (
-      select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
-      except
-      select * from _required_privileges()
-    ) x
-  loop
-    execute statement;
-  end loop;
-  for statement in
-    select format('grant %s on %s to %s', x.privilege, x.object, x.grantee::regrole)
-    from (
-      select * from _required_privileges()
-      except
-      select g.grantee, g.object, g.privilege from _granted_privileges() g
-    ) x
-  loop
-    execute statement;
-  end loop;
-end
-$$;
-
-comment on function _apply_grants is
-  'Grants what the recorded capabilities call for, and revokes all other privileges except read '
-  'privileges. Private.';
-
--- _check_access: refuses a capability or role that is not there.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  current_user is the owner here: the callers are SECURITY DEFINER.
-create or replace function _check_access(role name, capability text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if role is null or capability is null then
-    raise exception 'role and capability must not be null' using errcode = '22023';
-  end if;
-  if capability not in ('producer', 'worker', 'observer', 'admin') then
-    raise exception 'no such capability'
-      using errcode = '22023',
-        detail = format('capability "%s"', left(capability, 200)),
-        hint = 'It is producer, worker, observer or admin.';
-  end if;
-  if not exists (select from pg_roles r where r.rolname = role) then
-    raise exception 'no such role'
-      using errcode = '22023',
-        detail = format('role "%s"', role),
-        hint = 'Make it with CREATE ROLE first; names are case-sensitive here.';
-  end if;
-  if role = current_user then
-    raise exception 'the owner may do everything already'
-      using errcode = '22023', detail = format('role "%s"', role);
-  end if;
-end
-$$;
-
-comment on function _check_access is 'Refuses an unknown capability or role (22023). Private.';
 
 -- grant_access: gives a role a capability: the functions and views that _capabilities lists for it.
 --
@@ -10362,50 +10341,26 @@ comment on function revoke_access is
   'Takes a capability back from a role; nothing happens if it had it not. Owner only. Errors: '
   '22023, 25001 (not READ COMMITTED).';
 
--- _function_hashes: the functions as they are now: signature, and a hash of body and attributes.
+-- _required_privileges: returns the privileges that the recorded capabilities call for.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
---         of those only the attributes count.
-create or replace function _function_hashes()
-returns setof routine
-language plpgsql
+-- Notes:  After a restore without owners, the new owner may have a recorded capability. It needs no
+--         grant.
+create or replace function _required_privileges()
+returns table (grantee oid, object text, privilege text)
+language sql
 stable
 set search_path from current
-set quote_all_identifiers = off
 as $$
-begin
-  return query
-  select p.oid::regprocedure::text,
-    md5(concat_ws('|', p.prosrc, p.prosecdef, p.provolatile, p.proconfig))
-  from pg_proc p
-  where p.pronamespace = (
-    select c.relnamespace from pg_class c where c.oid = 'routine'::regclass);
-end
+  select distinct r.grantee, p.object, p.privilege
+  from _role_capabilities() r
+  join _capability_privileges() p on p.capability = r.capability
+  where r.grantee <> (select n.nspowner from pg_namespace n where n.nspname = current_schema())
 $$;
 
-comment on function _function_hashes is 'The functions as they are now, hashed. Private.';
-
--- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _empty_legacy_tables()
-returns setof regclass
-language sql
-volatile
-set search_path from current
-as $$
-  select i.inhrelid::regclass
-  from pg_inherits i
-  where i.inhparent = 'done_job_legacy'::regclass
-    and pg_relation_size(i.inhrelid) = 0
-    and not _is_subscriber()
-$$;
-
-comment on function _empty_legacy_tables is
-  'Returns the history tables of release 0001 that can be dropped. Private.';
+comment on function _required_privileges is
+  'Returns the privileges that the recorded capabilities call for. Private.';
 
 -- _drop_legacy_tables: drops the empty history tables of release 0001.
 --
@@ -10433,6 +10388,80 @@ $$;
 
 comment on function _drop_legacy_tables is
   'Drops the empty history tables of release 0001. Private.';
+
+-- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _empty_legacy_tables()
+returns setof regclass
+language sql
+volatile
+set search_path from current
+as $$
+  select i.inhrelid::regclass
+  from pg_inherits i
+  where i.inhparent = 'done_job_legacy'::regclass
+    and pg_relation_size(i.inhrelid) = 0
+    and not _is_subscriber()
+$$;
+
+comment on function _empty_legacy_tables is
+  'Returns the history tables of release 0001 that can be dropped. Private.';
+
+-- _finish_release: applies the recorded capabilities to the functions of a release, and records
+-- their hashes for doctor.
+--
+-- Locks:  as _sync_access_grants.
+-- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
+--         catalog then shows that function twice.
+create or replace function _finish_release()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
+    perform _require_read_committed('a migration that overlaps a change of privileges');
+  end if;
+  perform _sync_access_grants();
+  perform _apply_grants();
+  if not _is_subscriber() then
+    delete from routine r;
+    insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
+  end if;
+end
+$$;
+
+comment on function _finish_release is
+  'Applies the recorded capabilities to the functions of a release, and records their hashes for '
+  'doctor. Private.';
+
+-- _function_hashes: the functions as they are now: signature, and a hash of body and attributes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
+--         of those only the attributes count.
+create or replace function _function_hashes()
+returns setof routine
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+as $$
+begin
+  return query
+  select p.oid::regprocedure::text,
+    md5(concat_ws('|', p.prosrc, p.prosecdef, p.provolatile, p.proconfig))
+  from pg_proc p
+  where p.pronamespace = (
+    select c.relnamespace from pg_class c where c.oid = 'routine'::regclass);
+end
+$$;
+
+comment on function _function_hashes is 'The functions as they are now, hashed. Private.';
 
 -- _installation_findings: returns the findings of doctor that _repair fixes.
 --
@@ -10500,34 +10529,53 @@ $$;
 comment on function _repair is
   'Restores the privileges and records that a restore or TRUNCATE removed. Private.';
 
--- _finish_release: applies the recorded capabilities to the functions of a release, and records
--- their hashes for doctor.
+-- _expire_jobs: makes jobs dead that have expired, whatever their queue, at most n, oldest first.
 --
--- Locks:  as _sync_access_grants.
--- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
---         catalog then shows that function twice.
-create or replace function _finish_release()
-returns void
+-- Locks:  their rows, skipping those that others hold; as _dead_letter_jobs.
+-- Raises: nothing.
+-- Notes:  While a snapshot is held, the index keeps all that had a time to expire and was finished
+--         since. So a session goes on from where its last look ended, less three seconds for
+--         producers that are still open, and begins at the bottom once a minute. It remembers that
+--         in a setting: no table is read or written to find out.
+create or replace function _expire_jobs(n integer, whole boolean)
+returns bigint
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
+declare
+  clock constant timestamptz := _now();
+  since timestamptz := to_timestamp(_expiry_cursor(1));
+  bottom_at double precision := _expiry_cursor(2);
+  ids bigint[];
+  last timestamptz;
 begin
-  if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
-    perform _require_read_committed('a migration that overlaps a change of privileges');
+  if whole or not coalesce(bottom_at - date_part('epoch', clock) between 0 and 60, false) then
+    since := '-infinity';
+    bottom_at := date_part('epoch', clock) + 60;
   end if;
-  perform _sync_access_grants();
-  perform _apply_grants();
-  if not _is_subscriber() then
-    delete from routine r;
-    insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
-  end if;
+  select array_agg(x.id), max(x.expires_at) into ids, last
+  from (
+    select j.id, j.expires_at from job j
+    where j.expires_at >= since and j.expires_at <= clock
+    order by j.expires_at
+    limit n
+    for update skip locked
+  ) x;
+  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
+    else coalesce(last, since) end;
+  perform set_config(
+    concat('pgq_sql.expired_', 'queue'::regclass::oid),
+    array[date_part('epoch', since), bottom_at]::text, false);
+  return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
 end
 $$;
 
-comment on function _finish_release is
-  'Applies the recorded capabilities to the functions of a release, and records their hashes for '
-  'doctor. Private.';
+comment on function _expire_jobs is 'Makes expired jobs dead; answers how many. Private.';
 
 -- _expired_leases_past_head: leases that have run out at or above the head of a lane (null: anywhere in it), among
 -- the first n jobs there.
@@ -10568,6 +10616,258 @@ $$;
 
 comment on function _expired_leases_past_head is
   'Ids of jobs at or above the head of a lane whose lease ran out. Private.';
+
+-- _expiry_cursor: what this session remembers of its last look for expired jobs (_expire_jobs), in
+-- seconds since 1970. 1: there are none from before, but for late ones; 2: when to look for those.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expiry_cursor(which integer)
+returns double precision
+language sql
+stable
+return (nullif(
+  current_setting(concat('pgq_sql.expired_', 'queue'::regclass::oid), true), ''
+)::double precision[])[which];
+
+comment on function _expiry_cursor is
+  'Until when this session has buried expired jobs, in seconds since 1970. Private.';
+
+-- _maintain_queue: the housekeeping that claims do: new marks every 50 ms, and sweeps, bounded, once a
+-- second, or when a lane is due or the last sweep has left many expired jobs.
+--
+-- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
+--         caller at a time does it, and a caller that stays open holds up only its own second.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim goes
+--         on. Leases are still recovered if possible. The session gets a warning and skips
+--         maintenance for a second; sweep raises the error itself.
+-- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
+--         they are in the way: they would hide leases that ran out. So a job whose claimant died
+--         comes back with the first claim after its lease, however long nobody has claimed. Each
+--         session remembers for itself when it last tried (_next_maintenance_at); an idle queue is looked after
+--         too, at the cost of a few index probes, and writes nothing. After a sweep the 50 ms begin
+--         anew: a lone consumer of a queue with many expired jobs does some work in between.
+--         Only under READ COMMITTED: an old snapshot would write marks past jobs that it does not
+--         see. Other callers need somebody else to claim, or to call sweep.
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  before constant double precision := _next_maintenance_at(queue_id);
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  target queue;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  perform set_config(tended, until::text, false);
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return;
+  end if;
+  begin
+    perform _advance_watermarks(queue_id);
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (floor(before) <> floor(until) or _expiry_cursor(1) < until - 5 or exists (
+      select
+      from lane l
+      cross join lateral (
+        select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
+        from mark k where k.lane_id = l.id order by k.seq desc limit 1
+      ) m
+      where l.id between _maintain_queue.queue_id << 16 and (_maintain_queue.queue_id << 16) + 65535
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and pg_try_advisory_xact_lock(
+      hashfloat8extended(floor(until), queue_id # ('mark'::regclass::bigint << 31)))
+  then
+    begin
+      if _head_is_stalled(queue_id, clock) then
+        select * into target from queue q where q.id = _maintain_queue.queue_id and q.current;
+        perform _park_group_backlog(target, 100);
+      end if;
+      perform _sweep_queue(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      perform _fire_schedules(100, queue_id);
+    exception when others then
+      failure := sqlerrm;
+    end;
+    perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+end
+$$;
+
+comment on function _maintain_queue is
+  'New marks and a bounded sweep of one queue, by one caller at a time. Private.';
+
+-- _next_maintenance_at: until when this session need not keep house for a queue (_maintain_queue), in seconds since
+-- 1970; 0 if it never did.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A setting of the session: no table is read or written to find out.
+create or replace function _next_maintenance_at(queue_id bigint)
+returns double precision
+language sql
+stable
+return coalesce(nullif(
+  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  ''), '0')::double precision;
+
+comment on function _next_maintenance_at is
+  'Until when this session need not keep house for the queue, in seconds since 1970. Private.';
+
+-- _repair_links: ends live descendants of jobs that died lately, lets jobs go that wait for one that
+-- is gone, and removes links that nobody needs; at most n of each kind. Answers how many jobs.
+--
+-- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
+-- Raises: nothing.
+-- Notes:  A child that somebody was just working on when its parent died is left to him, and buried
+--         here if he did not finish it. The rest should not be: a walk over the oldest links, and
+--         over others from anywhere, mends in time what a mistake has left.
+--         What was kept in mind for open producers is needed no more once all of them have ended.
+create or replace function _repair_links(n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  words constant bigint[] := array(
+    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
+  start constant bigint := (
+    select (random() * l.job_id)::bigint
+    from link l where l.job_id > 0 order by l.job_id desc limit 1);
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  if cardinality(words) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = 0 and l.on_id = any (words);
+  end if;
+
+  orphans := array(
+    select j.id
+    from (select distinct q.id from queue q) q
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit n
+    ) d
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    where d.linked
+    limit n);
+  if cardinality(orphans) > 0 then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = 4 and o.id is null)
+  into gone, awaited
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+  perform _delete_links(gone);
+  perform _unpark_dependents(awaited);
+  return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
+end
+$$;
+
+comment on function _repair_links is
+  'Ends children of dead parents, and mends what else is wrong in table link. Private.';
+
+-- _sweep_dropped_queue: ends jobs whose queue was dropped while their producer was still open.
+--
+-- Locks:  rows of at most n jobs, skipping those that others hold; as _dead_letter_jobs.
+-- Raises: nothing.
+create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+begin
+  select array_agg(x.id) into ids
+  from (
+    select j.id
+    from job j
+    where j.lane_id between _sweep_dropped_queue.queue_id << 16
+        and (_sweep_dropped_queue.queue_id << 16) + 65535
+      and j.lane_id > 0
+    limit n
+    for update skip locked
+  ) x;
+  return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
+end
+$$;
+
+comment on function _sweep_dropped_queue is
+  'Ends jobs of a dropped queue as dead; answers how many. Private.';
 
 -- _sweep_lane: what claims leave behind in one lane: leases that ran out, and jobs that were
 -- committed after the mark had passed them.
@@ -10720,70 +11020,6 @@ comment on function _sweep_lane is
   'Brings back or buries jobs of one lane whose lease ran out, and jobs committed late; moves the '
   'tail. Private.';
 
--- _expiry_cursor: what this session remembers of its last look for expired jobs (_expire_jobs), in
--- seconds since 1970. 1: there are none from before, but for late ones; 2: when to look for those.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _expiry_cursor(which integer)
-returns double precision
-language sql
-stable
-return (nullif(
-  current_setting(concat('pgq_sql.expired_', 'queue'::regclass::oid), true), ''
-)::double precision[])[which];
-
-comment on function _expiry_cursor is
-  'Until when this session has buried expired jobs, in seconds since 1970. Private.';
-
--- _expire_jobs: makes jobs dead that have expired, whatever their queue, at most n, oldest first.
---
--- Locks:  their rows, skipping those that others hold; as _dead_letter_jobs.
--- Raises: nothing.
--- Notes:  While a snapshot is held, the index keeps all that had a time to expire and was finished
---         since. So a session goes on from where its last look ended, less three seconds for
---         producers that are still open, and begins at the bottom once a minute. It remembers that
---         in a setting: no table is read or written to find out.
-create or replace function _expire_jobs(n integer, whole boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  since timestamptz := to_timestamp(_expiry_cursor(1));
-  bottom_at double precision := _expiry_cursor(2);
-  ids bigint[];
-  last timestamptz;
-begin
-  if whole or not coalesce(bottom_at - date_part('epoch', clock) between 0 and 60, false) then
-    since := '-infinity';
-    bottom_at := date_part('epoch', clock) + 60;
-  end if;
-  select array_agg(x.id), max(x.expires_at) into ids, last
-  from (
-    select j.id, j.expires_at from job j
-    where j.expires_at >= since and j.expires_at <= clock
-    order by j.expires_at
-    limit n
-    for update skip locked
-  ) x;
-  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
-    else coalesce(last, since) end;
-  perform set_config(
-    concat('pgq_sql.expired_', 'queue'::regclass::oid),
-    array[date_part('epoch', since), bottom_at]::text, false);
-  return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
-end
-$$;
-
-comment on function _expire_jobs is 'Makes expired jobs dead; answers how many. Private.';
-
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
 -- Locks:  as _sweep_lane.
@@ -10913,354 +11149,6 @@ $$;
 
 comment on function _sweep_queue is
   'Bounded housekeeping of one queue; answers counts per kind. Private.';
-
--- _next_maintenance_at: until when this session need not keep house for a queue (_maintain_queue), in seconds since
--- 1970; 0 if it never did.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A setting of the session: no table is read or written to find out.
-create or replace function _next_maintenance_at(queue_id bigint)
-returns double precision
-language sql
-stable
-return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
-  ''), '0')::double precision;
-
-comment on function _next_maintenance_at is
-  'Until when this session need not keep house for the queue, in seconds since 1970. Private.';
-
--- _maintain_queue: the housekeeping that claims do: new marks every 50 ms, and sweeps, bounded, once a
--- second, or when a lane is due or the last sweep has left many expired jobs.
---
--- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
---         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim goes
---         on. Leases are still recovered if possible. The session gets a warning and skips
---         maintenance for a second; sweep raises the error itself.
--- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
---         they are in the way: they would hide leases that ran out. So a job whose claimant died
---         comes back with the first claim after its lease, however long nobody has claimed. Each
---         session remembers for itself when it last tried (_next_maintenance_at); an idle queue is looked after
---         too, at the cost of a few index probes, and writes nothing. After a sweep the 50 ms begin
---         anew: a lone consumer of a queue with many expired jobs does some work in between.
---         Only under READ COMMITTED: an old snapshot would write marks past jobs that it does not
---         see. Other callers need somebody else to claim, or to call sweep.
-create or replace function _maintain_queue(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '100 ms'
-as $$
-declare
-  clock constant timestamptz := _now();
-  before constant double precision := _next_maintenance_at(queue_id);
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
-  target queue;
-  failure text;
-begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  perform set_config(tended, until::text, false);
-  if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
-  then
-    return;
-  end if;
-  begin
-    perform _advance_watermarks(queue_id);
-  exception when others then
-    failure := sqlerrm;
-  end;
-  if (floor(before) <> floor(until) or _expiry_cursor(1) < until - 5 or exists (
-      select
-      from lane l
-      cross join lateral (
-        select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-        from mark k where k.lane_id = l.id order by k.seq desc limit 1
-      ) m
-      where l.id between _maintain_queue.queue_id << 16 and (_maintain_queue.queue_id << 16) + 65535
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and pg_try_advisory_xact_lock(
-      hashfloat8extended(floor(until), queue_id # ('mark'::regclass::bigint << 31)))
-  then
-    begin
-      if _head_is_stalled(queue_id, clock) then
-        select * into target from queue q where q.id = _maintain_queue.queue_id and q.current;
-        perform _park_group_backlog(target, 100);
-      end if;
-      perform _sweep_queue(queue_id, 1000);
-    exception when others then
-      failure := sqlerrm;
-      begin
-        perform _sweep_lanes(queue_id, 1000);
-      exception when others then
-        null;
-      end;
-    end;
-    begin
-      perform _fire_schedules(100, queue_id);
-    exception when others then
-      failure := sqlerrm;
-    end;
-    perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
-  end if;
-  if failure is not null then
-    perform set_config(failed_at, until::text, false);
-    raise warning 'queue maintenance failed: %', failure
-      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
-  end if;
-end
-$$;
-
-comment on function _maintain_queue is
-  'New marks and a bounded sweep of one queue, by one caller at a time. Private.';
-
--- _sweep_dropped_queue: ends jobs whose queue was dropped while their producer was still open.
---
--- Locks:  rows of at most n jobs, skipping those that others hold; as _dead_letter_jobs.
--- Raises: nothing.
-create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids bigint[];
-begin
-  select array_agg(x.id) into ids
-  from (
-    select j.id
-    from job j
-    where j.lane_id between _sweep_dropped_queue.queue_id << 16
-        and (_sweep_dropped_queue.queue_id << 16) + 65535
-      and j.lane_id > 0
-    limit n
-    for update skip locked
-  ) x;
-  return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
-end
-$$;
-
-comment on function _sweep_dropped_queue is
-  'Ends jobs of a dropped queue as dead; answers how many. Private.';
-
--- _repair_links: ends live descendants of jobs that died lately, lets jobs go that wait for one that
--- is gone, and removes links that nobody needs; at most n of each kind. Answers how many jobs.
---
--- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
--- Raises: nothing.
--- Notes:  A child that somebody was just working on when its parent died is left to him, and buried
---         here if he did not finish it. The rest should not be: a walk over the oldest links, and
---         over others from anywhere, mends in time what a mistake has left.
---         What was kept in mind for open producers is needed no more once all of them have ended.
-create or replace function _repair_links(n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  words constant bigint[] := array(
-    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
-  start constant bigint := (
-    select (random() * l.job_id)::bigint
-    from link l where l.job_id > 0 order by l.job_id desc limit 1);
-  orphans bigint[];
-  gone bigint[];
-  awaited bigint[];
-begin
-  if cardinality(words) > 0
-    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
-  then
-    delete from link l where l.job_id = 0 and l.on_id = any (words);
-  end if;
-
-  orphans := array(
-    select j.id
-    from (select distinct q.id from queue q) q
-    cross join lateral (
-      select d.id, d.linked
-      from dead_job d
-      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
-      order by d.dead_at desc
-      limit n
-    ) d
-    cross join lateral (
-      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
-    ) l
-    cross join lateral (
-      select x.id from job x where x.id = l.on_id for update skip locked
-    ) j
-    where d.linked
-    limit n);
-  if cardinality(orphans) > 0 then
-    perform _dead_letter_jobs(orphans, 'parent died');
-  end if;
-
-  with recursive waiting (id) as (
-    select x.job_id
-    from unnest(array[0::bigint, start]) s (id)
-    cross join lateral (
-      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
-    ) x
-    union
-    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
-    from waiting w
-    where w.id is not null
-  )
-  select
-    array_agg(w.id) filter (where j.id is null and d.id is null),
-    array_agg(j.waits_for) filter (where j.turn = 4 and o.id is null)
-  into gone, awaited
-  from (select x.id from waiting x where x.id is not null limit n) w
-  left join lateral (
-    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
-  ) j on true
-  left join lateral (select x.id from dead_job x where x.id = w.id offset 0) d on true
-  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
-  perform _delete_links(gone);
-  perform _unpark_dependents(awaited);
-  return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
-end
-$$;
-
-comment on function _repair_links is
-  'Ends children of dead parents, and mends what else is wrong in table link. Private.';
-
--- sweep: the housekeeping of every queue, bounded to n jobs a lane. Claims do it for
--- their own queue; this is for queues that nobody claims from, or only above READ COMMITTED, and
--- for history: call it from pg_cron.
---
--- Locks:  rows of the jobs concerned, skipping those that others hold: any number of sweeps may run
---         at once. As _sweep_history.
--- Raises: 22023 for n null or negative; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Looks at each lane from its bottom, so it also finds jobs stamped by a clock that was set
---         back. While a snapshot is held, that means a walk past every job finished since: call it
---         every minute, not every second.
-create or replace function sweep(n integer default 1000)
-returns table (task text, count bigint)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target_id bigint;
-  known boolean;
-  swept record;
-  recovered bigint := 0::bigint;
-  exhausted bigint := 0::bigint;
-  late bigint := 0::bigint;
-  expired bigint := 0::bigint;
-  purged bigint := 0::bigint;
-  stranded bigint := 0::bigint;
-  dropped bigint := 0::bigint;
-begin
-  if n is null or n < 0 then
-    raise exception 'n must not be null or negative' using errcode = '22023';
-  end if;
-  perform _require_read_committed('sweep');
-  for target_id, known in
-    select q.id, bool_or(q.current) from queue q group by q.id order by q.id
-  loop
-    -- A dropped queue is visited only for what is left of it.
-    continue when not known and not exists (
-        select from job j
-        where j.lane_id between target_id << 16 and (target_id << 16) + 65535
-          and j.lane_id > 0)
-      and not exists (select from dead_job d where d.queue_id = target_id)
-      and not exists (select from dedup d where d.queue_id = target_id);
-    perform _advance_watermarks(target_id);
-    swept := _sweep_queue(target_id, n, whole => true);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-    expired := expired + swept.expired;
-    purged := purged + swept.purged;
-    stranded := stranded + swept.stranded;
-    if not known then
-      dropped := dropped + _sweep_dropped_queue(target_id, n);
-    end if;
-  end loop;
-  stranded := stranded + _repair_links(n);
-  return query values
-    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped),
-    ('fired', _fire_schedules(n)), ('history', _sweep_history());
-end
-$$;
-
-comment on function sweep is
-  'Housekeeping of every queue, at most n jobs a lane, n expired, n purged and n dropped for each '
-  'queue, and n fired. Answers (task, count): recovered (lease ran out, ready again), exhausted '
-  '(ran out at the last attempt, dead), late (committed after the mark had passed, ready again), '
-  'expired (past expires_at, dead), purged (dead rows past keep_dead, dedup keys past their '
-  'window), stranded (waited for nobody, let go, or lived on though their parent was dead, dead), '
-  'dropped (jobs of a dropped queue, dead), fired (jobs made by schedules), history (days of done '
-  'jobs past keep_done). Later versions may add tasks. Errors: 22023, 25001.';
-
--- raise_epoch: makes all later tokens differ from those issued before a restore.
---
--- Locks:  _epoch_lock_key until the transaction ends.
--- Raises: 22023 if at_least is out of range.
--- Notes:  A restored database does not know which epochs were used after its backup. The clock
---         supplies a lower bound that a restore cannot reset. The limit on at_least keeps tokens
---         below 2^53, which JSON parsers read exactly.
-create or replace function raise_epoch(at_least bigint default null)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  hours constant bigint :=
-    floor(extract(epoch from _now() - timestamptz '2026-01-01 00:00+00') / 3600)::bigint;
-begin
-  perform _check_caller('raise_epoch');
-  if at_least not between 0 and 2000000 then
-    raise exception 'at_least is % but must be between 0 and 2000000', at_least
-      using errcode = '22023';
-  end if;
-  perform _handle_failover();
-  perform pg_advisory_xact_lock(_epoch_lock_key());
-  return _start_epoch(step => 1, at_least => greatest(at_least, hours));
-end
-$$;
-
-comment on function raise_epoch is
-  'Raises the epoch, the high 32 bits of new tokens, and skips a million job ids. Call it after a '
-  'restore or failover that does not change the WAL timeline, before workers connect. Returns the '
-  'new epoch: the greatest of the old epoch plus one, the hours since the start of 2026, and '
-  'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
-  '22023.';
 
 -- doctor: what is wrong with the queues, or about to be, and what to do.
 --
@@ -11412,75 +11300,57 @@ comment on function doctor is
   'that nobody sweeps, backlogs, dead rows, functions that were changed or are open to PUBLIC, '
   'missing privileges or installation records, autovacuum off. Later versions may add findings.';
 
--- _evaluate_deps: finds out whether jobs have to wait for others. Those are put aside, or given up if they
--- have lost one; the rest may run. Answers how many.
+-- raise_epoch: makes all later tokens differ from those issued before a restore.
 --
--- Locks:  their rows, skipping those that others hold; as _park_dependents and _apply_on_dead.
--- Raises: nothing.
--- Notes:  Once its row is locked a job can get no more children. That it may run is written down in
---         children, so that it is judged once, and claims can tell how many it had. Without a group
---         it is then as any other job.
-create or replace function _evaluate_deps(ids bigint[])
+-- Locks:  _epoch_lock_key until the transaction ends.
+-- Raises: 22023 if at_least is out of range.
+-- Notes:  A restored database does not know which epochs were used after its backup. The clock
+--         supplies a lower bound that a restore cannot reset. The limit on at_least keeps tokens
+--         below 2^53, which JSON parsers read exactly.
+create or replace function raise_epoch(at_least bigint default null)
 returns bigint
 language plpgsql
 volatile
+security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
 as $$
 declare
-  free bigint;
-  locked constant bigint[] := array(
-    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+  hours constant bigint :=
+    floor(extract(epoch from _now() - timestamptz '2026-01-01 00:00+00') / 3600)::bigint;
 begin
-  perform _park_dependents(locked);
-  perform _apply_on_dead(locked);
-  update job j
-  set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
-  where j.id = any (locked)
-    and j.turn < 3
-    and j.run_at < 'infinity'
-    and j.lease_until is null
-    and not _has_unmet_deps(j.id, j.on_dead);
-  get diagnostics free = row_count;
-  return free;
+  perform _check_caller('raise_epoch');
+  if at_least not between 0 and 2000000 then
+    raise exception 'at_least is % but must be between 0 and 2000000', at_least
+      using errcode = '22023';
+  end if;
+  perform _handle_failover();
+  perform pg_advisory_xact_lock(_epoch_lock_key());
+  return _start_epoch(step => 1, at_least => greatest(at_least, hours));
 end
 $$;
 
-comment on function _evaluate_deps is 'Lets jobs run that need not wait for others. Private.';
+comment on function raise_epoch is
+  'Raises the epoch, the high 32 bits of new tokens, and skips a million job ids. Call it after a '
+  'restore or failover that does not change the WAL timeline, before workers connect. Returns the '
+  'new epoch: the greatest of the old epoch plus one, the hours since the start of 2026, and '
+  'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
+  '22023.';
 
--- _limit_lock_key: the key of the advisory lock that a claim of a queue with limits holds.
+-- sweep: the housekeeping of every queue, bounded to n jobs a lane. Claims do it for
+-- their own queue; this is for queues that nobody claims from, or only above READ COMMITTED, and
+-- for history: call it from pg_cron.
 --
--- Locks:  none.
--- Raises: nothing.
-create or replace function _limit_lock_key(queue_id bigint)
-returns bigint
-language sql
-stable
-return queue_id # ('throttle'::regclass::bigint << 31);
-
-comment on function _limit_lock_key is 'Key of the lock of a queue with limits. Private.';
-
--- _lock_limit_usage: which leases of a queue with limits still run, and which starts still count.
---
--- Locks:  an advisory lock on the queue until the transaction ends, only tried: null if another
---         claim has it. Rows of jobs whose lease ran out, skipping those that others hold.
--- Raises: nothing.
--- Notes:  Exact under any race: no other claim is open, and all that were have committed before the
---         statements here began. An ack, a release or a renewal that is still open counts as
---         running. A lease that ran out is ended for good before its place is given away: a
---         heartbeat that is just waiting for the row would otherwise renew it.
---         Without a row, as when a limit was set just now, all jobs of the queue are looked at
---         once. A claim that was open meanwhile is not seen.
-create or replace function _lock_limit_usage(target queue)
-returns throttle
+-- Locks:  rows of the jobs concerned, skipping those that others hold: any number of sweeps may run
+--         at once. As _sweep_history.
+-- Raises: 22023 for n null or negative; 25001 if the transaction is not READ COMMITTED.
+-- Notes:  Looks at each lane from its bottom, so it also finds jobs stamped by a clock that was set
+--         back. While a snapshot is held, that means a walk past every job finished since: call it
+--         every minute, not every second.
+create or replace function sweep(n integer default 1000)
+returns table (task text, count bigint)
 language plpgsql
 volatile
+security definer
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
@@ -11488,550 +11358,59 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  clock timestamptz;
-  state throttle;
+  target_id bigint;
+  known boolean;
+  swept record;
+  recovered bigint := 0::bigint;
+  exhausted bigint := 0::bigint;
+  late bigint := 0::bigint;
+  expired bigint := 0::bigint;
+  purged bigint := 0::bigint;
+  stranded bigint := 0::bigint;
+  dropped bigint := 0::bigint;
 begin
-  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
-    return null;
+  if n is null or n < 0 then
+    raise exception 'n must not be null or negative' using errcode = '22023';
   end if;
-  clock := _now();
-  select * into state
-  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
-  if found then
-    delete from throttle t where t.queue_id = target.id and t.seq < state.seq;
-  else
-    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
-    into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between target.id << 16 and (target.id << 16) + 65535
-    ) lane
-    cross join lateral (
-      select r.id, r.token
-      from job r
-      where r.lane_id = lane.id
-        and r.lane_id > 0
-        and r.run_at <= clock
-        and r.lease_until is not null
-    ) j;
-  end if;
-
-  update job j
-  set lease_until = least(j.lease_until, j.enqueued_at)
-  where j.id = any (array(
-    select x.id
-    from job x
-    where x.id = any (state.job_ids) and x.lease_until <= clock
-    for update skip locked));
-  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
-  into state.job_ids, state.tokens
-  from unnest(state.job_ids, state.tokens) r (id, token)
-  cross join lateral (
-    select from job j
-    where j.id = r.id and j.token = r.token and j.lease_until > j.enqueued_at
-    offset 0
-  ) running;
-
-  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
-  into state.counted_until, state.counted
-  from (
-    select c.until, sum(c.n)::integer as n
-    from unnest(state.counted_until, state.counted) c (until, n)
-    where c.until > clock
-    group by c.until
-  ) s;
-  state.queue_id := target.id;
-  return state;
-end
-$$;
-
-comment on function _lock_limit_usage is
-  'Leases and starts that count for the limits of a queue; null while another claim is at it. '
-  'Private.';
-
--- _evaluate_group_heads: has those judged that are next in line in some groups and may have to wait for
--- other jobs: until then they keep the place from those behind.
---
--- Locks:  as _evaluate_deps.
--- Raises: nothing.
--- Notes:  Looks again while some went away, for the next ones may be like them. Those that somebody
---         else holds stay as they are.
-create or replace function _evaluate_group_heads(target queue, groups text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  judged bigint[];
-  next_ones bigint[];
-begin
-  for round in 1..10 loop
-    next_ones := array(
-      select x.id
-      from unnest(groups) g (key)
-      cross join (values (0), (2)) line (turn)
-      cross join lateral (
-        select j.id, j.linked and j.children is null as unjudged
-        from job j
-        where (j.lane_id >> 16) = target.id
-          and j.group_key = g.key
-          and j.turn = line.turn
-          and j.turn <> 1
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit target.group_limit + 10
-      ) x
-      where x.unjudged);
-    exit when next_ones in ('{}', judged);
-    perform _evaluate_deps(next_ones);
-    judged := next_ones;
-  end loop;
-end
-$$;
-
-comment on function _evaluate_group_heads is
-  'Has those judged that are next in line in some groups. Private.';
-
--- _next_in_groups: the jobs that may run next in groups whose locks the caller holds: where their
--- rows are, for a job that is replaced meanwhile may be of another group.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Sees what its caller's statement sees, which must have begun under the locks. First come
---         those that have begun before: others may be waiting for them. Then the line. Who is not
---         due, or waits to be let go (_park_group_backlog), or was let go after the clock was read, keeps the
---         place from those behind, and so does who may have to wait for other jobs and has not been
---         judged (_evaluate_group_heads). So does who has expired, if its death will block the group.
---         shares: at most so many of each; null: as may be. run: so many at once, if there is a
---         place at all; null in the place of one that cannot run yet.
-create or replace function _next_in_groups(
-  target queue,
-  groups text[],
-  shares integer[],
-  tail timestamptz,
-  clock timestamptz,
-  run integer
-)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  line constant tid[] := array(
-    select case when line.ready then line.ctid end
-    from unnest(groups, shares) g (key, share)
-    cross join lateral (
-      select case when count(*) < target.group_limit
-        then coalesce(run, target.group_limit - count(*)) else 0 end as free
-      from (
-        select
-        from job j
-        where (j.lane_id >> 16) = target.id
-          and j.group_key = g.key
-          and j.turn = 1
-          and j.run_at >= tail
-          and j.lease_until is not null
-        union all
-        select
-        from dead_job d
-        cross join generate_series(1, target.group_limit)
-        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
-          and d.queue_id = target.id and d.group_key = g.key and d.blocks
-      ) holder
-    ) places
-    cross join lateral (
-      select first.ctid, first.ready
-      from (
-        select l.ctid, l.ready
-        from (
-          (
-            select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and (j.linked and j.children is null) is not true as ready
-            from job j
-            where (j.lane_id >> 16) = target.id
-              and j.group_key = g.key
-              and j.turn = 1
-              and j.run_at >= tail
-              and j.lease_until is null
-          )
-          union all
-          (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
-              (j.linked and j.children is null) is not true and (j.expires_at <= clock) is not true
-            from job j
-            where (j.lane_id >> 16) = target.id
-              and j.group_key = g.key
-              and j.turn = 0
-              and coalesce(j.resume_at, j.run_at) >= tail
-              and coalesce(j.resume_at, j.run_at) <= clock
-              and j.run_at <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-          union all
-          (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock
-                and (j.linked and j.children is null) is not true
-                and (j.expires_at <= clock) is not true
-            from job j
-            where (j.lane_id >> 16) = target.id
-              and j.group_key = g.key
-              and j.turn = 2
-              and least(j.resume_at, j.run_at) <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-          union all
-          (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
-            from job j
-            where (j.lane_id >> 16) = target.id
-              and j.group_key = g.key
-              and j.turn = 3
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-        ) l
-        order by l.begun desc, l.due, l.id
-        limit places.free
-      ) first
-      where first.ready or run is not null
-      limit g.share
-    ) line);
-begin
-  return line;
-end
-$$;
-
-comment on function _next_in_groups is
-  'Jobs that may run next in the given groups of a queue. Private.';
-
--- _first_in_groups: the job that may run next in each of some groups that have one place, as
--- _next_in_groups has it.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  In most groups nobody runs, was given back, waits or was let go: then it is the first in
---         the line. To ask that first halves the time.
-create or replace function _first_in_groups(
-  target queue,
-  groups text[],
-  tail timestamptz,
-  clock timestamptz
-)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  line constant tid[] := array(
-    select
-      case when not exists (
-          select from job j
-          where (j.lane_id >> 16) = target.id
-            and j.group_key = g.key
-            and j.turn = 1
-            and j.run_at >= tail
-          offset 0)
-        and not exists (
-          select from job j
-          where (j.lane_id >> 16) = target.id
-            and j.group_key = g.key
-            and j.turn > 1
-            and j.turn <> 1
-          offset 0)
-        and not exists (
-          select from dead_job d
-          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
-            and d.queue_id = target.id
-            and d.group_key = g.key
-            and d.blocks
-          offset 0)
-      then (
-        select case when (j.linked and j.children is null) is not true then j.ctid end
-        from job j
-        where (j.lane_id >> 16) = target.id
-          and j.group_key = g.key
-          and j.turn = 0
-          and coalesce(j.resume_at, j.run_at) >= tail
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit 1
-      ) end
-    from unnest(groups) g (key));
-begin
-  if array_position(line, null) is null then
-    return line;
-  end if;
-  return array_remove(line, null) || _next_in_groups(
-    target, array(select u.key from unnest(groups, line) u (key, first) where u.first is null),
-    null, tail, clock, null);
-end
-$$;
-
-comment on function _first_in_groups is
-  'The job that may run next in each of some groups with one place. Private.';
-
--- _scan_candidates: the jobs at the front of a queue, in run order, until there are enough for a claim of n:
--- those without a group, and the groups of the others.
---
--- Locks:  advisory locks on groups until the transaction ends, which are only tried.
--- Raises: nothing.
--- Notes:  A group counts for as many jobs as were met of it and may run at once: its share.
---         together: see claim_group.
---         In later rounds others held what was found. The second one looks no further: mostly they
---         have just taken it, and that can be seen now. The next ones do.
---         Groups are told apart by the keys of their locks: numbers are compared sooner than texts.
-create or replace function _scan_candidates(
-  target queue,
-  n integer,
-  together boolean,
-  round integer,
-  out free bigint[],
-  out groups text[],
-  out shares integer[],
-  out unjudged bigint[],
-  out passed integer,
-  out enough boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  further constant bigint := greatest(round - 2, 0)::bigint;
-  wanted constant bigint := n + 100 * further * further;
-  most_groups constant bigint := case when together then 1 + 100 * further
-    else 250 + 250 * further end;
-  ready record;
-  keys bigint[] := array[]::bigint[];
-  busy bigint[] := array[]::bigint[];
-  place integer;
-  found bigint := 0::bigint;
-  looked_at bigint := 0::bigint;
-begin
-  free := array[]::bigint[];
-  groups := array[]::text[];
-  shares := array[]::integer[];
-  unjudged := array[]::bigint[];
-  passed := 0;
-  for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unjudged
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
-      order by l.id desc
-    ) lane
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-    ) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.linked and j.turn is not null and j.children is null as unjudged
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
+  perform _require_read_committed('sweep');
+  for target_id, known in
+    select q.id, bool_or(q.current) from queue q group by q.id order by q.id
   loop
-    if ready.runs then
-      -- One in front of the others says that its group, which has one place, is busy.
-      busy := busy || ready.key;
-      continue;
+    -- A dropped queue is visited only for what is left of it.
+    continue when not known and not exists (
+        select from job j
+        where j.lane_id between target_id << 16 and (target_id << 16) + 65535
+          and j.lane_id > 0)
+      and not exists (select from dead_job d where d.queue_id = target_id)
+      and not exists (select from dedup d where d.queue_id = target_id);
+    perform _advance_watermarks(target_id);
+    swept := _sweep_queue(target_id, n, whole => true);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    expired := expired + swept.expired;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    if not known then
+      dropped := dropped + _sweep_dropped_queue(target_id, n);
     end if;
-    looked_at := looked_at + 1;
-    if ready.unjudged then
-      unjudged := unjudged || ready.id;
-    elsif ready.group_key is null then
-      free := free || ready.id;
-      found := found + 1;
-    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      passed := passed + 1;
-    else
-      place := array_position(keys, ready.key);
-      if place is null and pg_try_advisory_xact_lock(ready.key) then
-        keys := keys || ready.key;
-        groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[place] < target.group_limit then
-        shares[place] := shares[place] + 1;
-        found := found + 1;
-      else
-        -- It has its share, or another claim is looking at it just now.
-        busy := busy || ready.key;
-      end if;
-    end if;
-    exit when found >= wanted
-      or cardinality(groups) >= most_groups
-      or looked_at >= n::bigint + 5000;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= most_groups;
+  stranded := stranded + _repair_links(n);
+  return query values
+    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped),
+    ('fired', _fire_schedules(n)), ('history', _sweep_history());
 end
 $$;
 
-comment on function _scan_candidates is 'What is at the front of a queue, for a claim. Private.';
-
--- _order_candidates: free jobs, and those that may run next in their groups, in the order in which claims
--- take them: by priority and run time, but within a group as they are given.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The first one of a group has the place of the group's highest, and so on.
-create or replace function _order_candidates(free bigint[], next_ones tid[], one_of_each boolean)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if one_of_each then
-    return array(
-      select x.ctid
-      from job x
-      where x.ctid = any (next_ones || array(
-        select y.ctid from job y where y.id = any (free) and y.group_key is null))
-      order by x.lane_id desc, x.run_at, x.id);
-  end if;
-  return array(
-    with candidate as (
-      select x.ctid, '' as key, 0::bigint as place, x.lane_id, x.run_at, x.id
-      from job x where x.id = any (free) and x.group_key is null
-      union all
-      select u.ctid, concat('of ', x.group_key), u.place, x.lane_id, x.run_at, x.id
-      from unnest(next_ones) with ordinality u (ctid, place)
-      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
-    ), ranked as (
-      select c.*,
-        row_number() over (partition by c.key order by c.place, c.lane_id desc, c.run_at, c.id)
-          as turn,
-        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
-      from candidate c
-    )
-    select r.ctid
-    from ranked r
-    join ranked s on s.rank = r.turn and s.key = r.key
-    order by s.lane_id desc, s.run_at, s.id
-  );
-end
-$$;
-
-comment on function _order_candidates is 'Jobs in the order in which claims take them. Private.';
-
--- _try_lock_ready: the first n of these jobs, in their order, whose rows nobody else holds.
---
--- Locks:  their rows, skipping those that others hold.
--- Raises: nothing.
-create or replace function _try_lock_ready(places tid[], n integer, clock timestamptz)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select x.ctid
-    from unnest(places) u (ctid)
-    cross join lateral (
-      select y.ctid
-      from job y
-      where y.ctid = u.ctid
-        and y.run_at <= clock
-        and y.lease_until is null
-        and (y.expires_at is null or y.expires_at > clock)
-      for update skip locked
-    ) x
-    limit n);
-end
-$$;
-
-comment on function _try_lock_ready is 'Jobs whose rows can be had at once. Private.';
-
--- _lock_group_batch: the jobs of one group that may run together, in order: where their rows are.
---
--- Locks:  their rows; as _unpark_group_jobs.
--- Raises: nothing.
--- Notes:  The caller holds the group's lock, and has found that its first job may run.
-create or replace function _lock_group_batch(target queue, group_key text, tail timestamptz, n integer)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  run tid[];
-  locked tid[];
-begin
-  -- Those behind the first one may have been put aside.
-  perform _unpark_group_jobs(array(
-    select row(0, target.id, null, group_key, true)::loose_end
-    from generate_series(2, least(n, 10000))));
-  run := _next_in_groups(
-    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
-  if target.group_limit > 1 then
-    -- The first ones may be due later, and leave a place to others.
-    run := run[(
-      select min(u.place)
-      from unnest(run) with ordinality u (ctid, place)
-      where u.ctid is not null):];
-  end if;
-  run := run[:least(n, coalesce(array_position(run, null) - 1, n))];
-  -- None may come before one that somebody else holds.
-  locked := _try_lock_ready(run, n, _now());
-  return run[:coalesce((
-    select min(u.place) - 1
-    from unnest(run) with ordinality u (ctid, place)
-    where u.ctid is distinct from locked[u.place]), n)];
-end
-$$;
-
-comment on function _lock_group_batch is 'The next jobs of one group that may run together. Private.';
+comment on function sweep is
+  'Housekeeping of every queue, at most n jobs a lane, n expired, n purged and n dropped for each '
+  'queue, and n fired. Answers (task, count): recovered (lease ran out, ready again), exhausted '
+  '(ran out at the last attempt, dead), late (committed after the mark had passed, ready again), '
+  'expired (past expires_at, dead), purged (dead rows past keep_dead, dedup keys past their '
+  'window), stranded (waited for nobody, let go, or lived on though their parent was dead, dead), '
+  'dropped (jobs of a dropped queue, dead), fired (jobs made by schedules), history (days of done '
+  'jobs past keep_done). Later versions may add tasks. Errors: 22023, 25001.';
 
 -- _claim_grouped: claim, for a queue with groups. linked: whether jobs may wait for others, too.
 --
@@ -12234,6 +11613,98 @@ $$;
 
 comment on function _claim_limited is 'claim, for a queue with limits. Private.';
 
+-- _evaluate_deps: finds out whether jobs have to wait for others. Those are put aside, or given up if they
+-- have lost one; the rest may run. Answers how many.
+--
+-- Locks:  their rows, skipping those that others hold; as _park_dependents and _apply_on_dead.
+-- Raises: nothing.
+-- Notes:  Once its row is locked a job can get no more children. That it may run is written down in
+--         children, so that it is judged once, and claims can tell how many it had. Without a group
+--         it is then as any other job.
+create or replace function _evaluate_deps(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  free bigint;
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+begin
+  perform _park_dependents(locked);
+  perform _apply_on_dead(locked);
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and j.turn < 3
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  return free;
+end
+$$;
+
+comment on function _evaluate_deps is 'Lets jobs run that need not wait for others. Private.';
+
+-- _evaluate_group_heads: has those judged that are next in line in some groups and may have to wait for
+-- other jobs: until then they keep the place from those behind.
+--
+-- Locks:  as _evaluate_deps.
+-- Raises: nothing.
+-- Notes:  Looks again while some went away, for the next ones may be like them. Those that somebody
+--         else holds stay as they are.
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  judged bigint[];
+  next_ones bigint[];
+begin
+  for round in 1..10 loop
+    next_ones := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (0), (2)) line (turn)
+      cross join lateral (
+        select j.id, j.linked and j.children is null as unjudged
+        from job j
+        where (j.lane_id >> 16) = target.id
+          and j.group_key = g.key
+          and j.turn = line.turn
+          and j.turn <> 1
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit target.group_limit + 10
+      ) x
+      where x.unjudged);
+    exit when next_ones in ('{}', judged);
+    perform _evaluate_deps(next_ones);
+    judged := next_ones;
+  end loop;
+end
+$$;
+
+comment on function _evaluate_group_heads is
+  'Has those judged that are next in line in some groups. Private.';
+
 -- _evaluate_lane_heads: has the next n jobs of each lane judged that may have to wait for others.
 --
 -- Locks:  as _evaluate_deps.
@@ -12292,6 +11763,535 @@ $$;
 
 comment on function _evaluate_lane_heads is
   'Judges the next jobs that may have to wait for others. Private.';
+
+-- _first_in_groups: the job that may run next in each of some groups that have one place, as
+-- _next_in_groups has it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  In most groups nobody runs, was given back, waits or was let go: then it is the first in
+--         the line. To ask that first halves the time.
+create or replace function _first_in_groups(
+  target queue,
+  groups text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  line constant tid[] := array(
+    select
+      case when not exists (
+          select from job j
+          where (j.lane_id >> 16) = target.id
+            and j.group_key = g.key
+            and j.turn = 1
+            and j.run_at >= tail
+          offset 0)
+        and not exists (
+          select from job j
+          where (j.lane_id >> 16) = target.id
+            and j.group_key = g.key
+            and j.turn > 1
+            and j.turn <> 1
+          offset 0)
+        and not exists (
+          select from dead_job d
+          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+            and d.queue_id = target.id
+            and d.group_key = g.key
+            and d.blocks
+          offset 0)
+      then (
+        select case when (j.linked and j.children is null) is not true then j.ctid end
+        from job j
+        where (j.lane_id >> 16) = target.id
+          and j.group_key = g.key
+          and j.turn = 0
+          and coalesce(j.resume_at, j.run_at) >= tail
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+      ) end
+    from unnest(groups) g (key));
+begin
+  if array_position(line, null) is null then
+    return line;
+  end if;
+  return array_remove(line, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, line) u (key, first) where u.first is null),
+    null, tail, clock, null);
+end
+$$;
+
+comment on function _first_in_groups is
+  'The job that may run next in each of some groups with one place. Private.';
+
+-- _limit_lock_key: the key of the advisory lock that a claim of a queue with limits holds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _limit_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return queue_id # ('throttle'::regclass::bigint << 31);
+
+comment on function _limit_lock_key is 'Key of the lock of a queue with limits. Private.';
+
+-- _lock_group_batch: the jobs of one group that may run together, in order: where their rows are.
+--
+-- Locks:  their rows; as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The caller holds the group's lock, and has found that its first job may run.
+create or replace function _lock_group_batch(target queue, group_key text, tail timestamptz, n integer)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  run tid[];
+  locked tid[];
+begin
+  -- Those behind the first one may have been put aside.
+  perform _unpark_group_jobs(array(
+    select row(0, target.id, null, group_key, true)::loose_end
+    from generate_series(2, least(n, 10000))));
+  run := _next_in_groups(
+    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
+  if target.group_limit > 1 then
+    -- The first ones may be due later, and leave a place to others.
+    run := run[(
+      select min(u.place)
+      from unnest(run) with ordinality u (ctid, place)
+      where u.ctid is not null):];
+  end if;
+  run := run[:least(n, coalesce(array_position(run, null) - 1, n))];
+  -- None may come before one that somebody else holds.
+  locked := _try_lock_ready(run, n, _now());
+  return run[:coalesce((
+    select min(u.place) - 1
+    from unnest(run) with ordinality u (ctid, place)
+    where u.ctid is distinct from locked[u.place]), n)];
+end
+$$;
+
+comment on function _lock_group_batch is 'The next jobs of one group that may run together. Private.';
+
+-- _lock_limit_usage: which leases of a queue with limits still run, and which starts still count.
+--
+-- Locks:  an advisory lock on the queue until the transaction ends, only tried: null if another
+--         claim has it. Rows of jobs whose lease ran out, skipping those that others hold.
+-- Raises: nothing.
+-- Notes:  Exact under any race: no other claim is open, and all that were have committed before the
+--         statements here began. An ack, a release or a renewal that is still open counts as
+--         running. A lease that ran out is ended for good before its place is given away: a
+--         heartbeat that is just waiting for the row would otherwise renew it.
+--         Without a row, as when a limit was set just now, all jobs of the queue are looked at
+--         once. A claim that was open meanwhile is not seen.
+create or replace function _lock_limit_usage(target queue)
+returns throttle
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  state throttle;
+begin
+  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
+    return null;
+  end if;
+  clock := _now();
+  select * into state
+  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if found then
+    delete from throttle t where t.queue_id = target.id and t.seq < state.seq;
+  else
+    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
+    into state.job_ids, state.tokens
+    from (
+      select distinct l.id
+      from lane l where l.id between target.id << 16 and (target.id << 16) + 65535
+    ) lane
+    cross join lateral (
+      select r.id, r.token
+      from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and r.run_at <= clock
+        and r.lease_until is not null
+    ) j;
+  end if;
+
+  update job j
+  set lease_until = least(j.lease_until, j.enqueued_at)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (state.job_ids) and x.lease_until <= clock
+    for update skip locked));
+  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
+  into state.job_ids, state.tokens
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j
+    where j.id = r.id and j.token = r.token and j.lease_until > j.enqueued_at
+    offset 0
+  ) running;
+
+  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
+  into state.counted_until, state.counted
+  from (
+    select c.until, sum(c.n)::integer as n
+    from unnest(state.counted_until, state.counted) c (until, n)
+    where c.until > clock
+    group by c.until
+  ) s;
+  state.queue_id := target.id;
+  return state;
+end
+$$;
+
+comment on function _lock_limit_usage is
+  'Leases and starts that count for the limits of a queue; null while another claim is at it. '
+  'Private.';
+
+-- _next_in_groups: the jobs that may run next in groups whose locks the caller holds: where their
+-- rows are, for a job that is replaced meanwhile may be of another group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Sees what its caller's statement sees, which must have begun under the locks. First come
+--         those that have begun before: others may be waiting for them. Then the line. Who is not
+--         due, or waits to be let go (_park_group_backlog), or was let go after the clock was read, keeps the
+--         place from those behind, and so does who may have to wait for other jobs and has not been
+--         judged (_evaluate_group_heads). So does who has expired, if its death will block the group.
+--         shares: at most so many of each; null: as may be. run: so many at once, if there is a
+--         place at all; null in the place of one that cannot run yet.
+create or replace function _next_in_groups(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  line constant tid[] := array(
+    select case when line.ready then line.ctid end
+    from unnest(groups, shares) g (key, share)
+    cross join lateral (
+      select case when count(*) < target.group_limit
+        then coalesce(run, target.group_limit - count(*)) else 0 end as free
+      from (
+        select
+        from job j
+        where (j.lane_id >> 16) = target.id
+          and j.group_key = g.key
+          and j.turn = 1
+          and j.run_at >= tail
+          and j.lease_until is not null
+        union all
+        select
+        from dead_job d
+        cross join generate_series(1, target.group_limit)
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+      ) holder
+    ) places
+    cross join lateral (
+      select first.ctid, first.ready
+      from (
+        select l.ctid, l.ready
+        from (
+          (
+            select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock and (j.linked and j.children is null) is not true as ready
+            from job j
+            where (j.lane_id >> 16) = target.id
+              and j.group_key = g.key
+              and j.turn = 1
+              and j.run_at >= tail
+              and j.lease_until is null
+          )
+          union all
+          (
+            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+              (j.linked and j.children is null) is not true and (j.expires_at <= clock) is not true
+            from job j
+            where (j.lane_id >> 16) = target.id
+              and j.group_key = g.key
+              and j.turn = 0
+              and coalesce(j.resume_at, j.run_at) >= tail
+              and coalesce(j.resume_at, j.run_at) <= clock
+              and j.run_at <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+          union all
+          (
+            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock
+                and (j.linked and j.children is null) is not true
+                and (j.expires_at <= clock) is not true
+            from job j
+            where (j.lane_id >> 16) = target.id
+              and j.group_key = g.key
+              and j.turn = 2
+              and least(j.resume_at, j.run_at) <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+          union all
+          (
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
+            from job j
+            where (j.lane_id >> 16) = target.id
+              and j.group_key = g.key
+              and j.turn = 3
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+        ) l
+        order by l.begun desc, l.due, l.id
+        limit places.free
+      ) first
+      where first.ready or run is not null
+      limit g.share
+    ) line);
+begin
+  return line;
+end
+$$;
+
+comment on function _next_in_groups is
+  'Jobs that may run next in the given groups of a queue. Private.';
+
+-- _order_candidates: free jobs, and those that may run next in their groups, in the order in which claims
+-- take them: by priority and run time, but within a group as they are given.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The first one of a group has the place of the group's highest, and so on.
+create or replace function _order_candidates(free bigint[], next_ones tid[], one_of_each boolean)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if one_of_each then
+    return array(
+      select x.ctid
+      from job x
+      where x.ctid = any (next_ones || array(
+        select y.ctid from job y where y.id = any (free) and y.group_key is null))
+      order by x.lane_id desc, x.run_at, x.id);
+  end if;
+  return array(
+    with candidate as (
+      select x.ctid, '' as key, 0::bigint as place, x.lane_id, x.run_at, x.id
+      from job x where x.id = any (free) and x.group_key is null
+      union all
+      select u.ctid, concat('of ', x.group_key), u.place, x.lane_id, x.run_at, x.id
+      from unnest(next_ones) with ordinality u (ctid, place)
+      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
+    ), ranked as (
+      select c.*,
+        row_number() over (partition by c.key order by c.place, c.lane_id desc, c.run_at, c.id)
+          as turn,
+        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
+      from candidate c
+    )
+    select r.ctid
+    from ranked r
+    join ranked s on s.rank = r.turn and s.key = r.key
+    order by s.lane_id desc, s.run_at, s.id
+  );
+end
+$$;
+
+comment on function _order_candidates is 'Jobs in the order in which claims take them. Private.';
+
+-- _scan_candidates: the jobs at the front of a queue, in run order, until there are enough for a claim of n:
+-- those without a group, and the groups of the others.
+--
+-- Locks:  advisory locks on groups until the transaction ends, which are only tried.
+-- Raises: nothing.
+-- Notes:  A group counts for as many jobs as were met of it and may run at once: its share.
+--         together: see claim_group.
+--         In later rounds others held what was found. The second one looks no further: mostly they
+--         have just taken it, and that can be seen now. The next ones do.
+--         Groups are told apart by the keys of their locks: numbers are compared sooner than texts.
+create or replace function _scan_candidates(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unjudged bigint[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  most_groups constant bigint := case when together then 1 + 100 * further
+    else 250 + 250 * further end;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  place integer;
+  found bigint := 0::bigint;
+  looked_at bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unjudged := array[]::bigint[];
+  passed := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unjudged
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between target.id << 16 and (target.id << 16) + 65535
+      order by l.id desc
+    ) lane
+    left join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
+    ) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.linked and j.turn is not null and j.children is null as unjudged
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      -- One in front of the others says that its group, which has one place, is busy.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    looked_at := looked_at + 1;
+    if ready.unjudged then
+      unjudged := unjudged || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      passed := passed + 1;
+    else
+      place := array_position(keys, ready.key);
+      if place is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[place] < target.group_limit then
+        shares[place] := shares[place] + 1;
+        found := found + 1;
+      else
+        -- It has its share, or another claim is looking at it just now.
+        busy := busy || ready.key;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= most_groups
+      or looked_at >= n::bigint + 5000;
+  end loop;
+  enough := found >= wanted or cardinality(groups) >= most_groups;
+end
+$$;
+
+comment on function _scan_candidates is 'What is at the front of a queue, for a claim. Private.';
+
+-- _try_lock_ready: the first n of these jobs, in their order, whose rows nobody else holds.
+--
+-- Locks:  their rows, skipping those that others hold.
+-- Raises: nothing.
+create or replace function _try_lock_ready(places tid[], n integer, clock timestamptz)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from unnest(places) u (ctid)
+    cross join lateral (
+      select y.ctid
+      from job y
+      where y.ctid = u.ctid
+        and y.run_at <= clock
+        and y.lease_until is null
+        and (y.expires_at is null or y.expires_at > clock)
+      for update skip locked
+    ) x
+    limit n);
+end
+$$;
+
+comment on function _try_lock_ready is 'Jobs whose rows can be had at once. Private.';
 
 -- claim: takes up to n ready jobs of a queue under a lease, in run order: priority, run time, id.
 -- Each job goes to one claimant at a time.
@@ -12487,6 +12487,57 @@ comment on function claim_group is
   'together: settle them in that order. Jobs without a group come together, too. Answers as claim. '
   'Errors: JQ001, 22023; 25001 above READ COMMITTED.';
 
+-- next_run_at: when the queue's next unclaimed job is due, or the next tick of a schedule.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  For a consumer that wants to sleep until then. Leases that may run out earlier are not
+--         counted: claims find those by polling. Jobs waiting at infinity are not due, and
+--         nothing is while the queue is paused. Nor does a job count that was given back and whose
+--         group waits for another one.
+create or replace function next_run_at(queue text)
+returns timestamptz
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  return least(_next_due(target), (
+    select min(first_job.run_at)
+    from lane l
+    left join lateral (
+      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
+    ) m on m.head <= clock
+    cross join lateral (
+      select j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from 1 or j.run_at > clock or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between target.id << 16 and (target.id << 16) + 65535
+      and not target.paused
+  ));
+end
+$$;
+
+comment on function next_run_at is
+  'When the queue''s next unclaimed job is due, or its schedules make one: a past instant if one '
+  'is ready, null if there is none or the queue is paused. Errors: JQ001, 22023.';
+
 -- pop: claims up to n jobs and ends them at once: each runs at most once.
 --
 -- Locks:  as claim; as _finish_jobs.
@@ -12577,57 +12628,6 @@ $$;
 comment on function wait_end is
   'Ends one wait_begin of this session: producers need not notify it any more. Errors: JQ001, '
   'JQ004, 22023.';
-
--- next_run_at: when the queue's next unclaimed job is due, or the next tick of a schedule.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  For a consumer that wants to sleep until then. Leases that may run out earlier are not
---         counted: claims find those by polling. Jobs waiting at infinity are not due, and
---         nothing is while the queue is paused. Nor does a job count that was given back and whose
---         group waits for another one.
-create or replace function next_run_at(queue text)
-returns timestamptz
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-begin
-  return least(_next_due(target), (
-    select min(first_job.run_at)
-    from lane l
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock
-    cross join lateral (
-      select j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from 1 or j.run_at > clock or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between target.id << 16 and (target.id << 16) + 65535
-      and not target.paused
-  ));
-end
-$$;
-
-comment on function next_run_at is
-  'When the queue''s next unclaimed job is due, or its schedules make one: a past instant if one '
-  'is ready, null if there is none or the queue is paused. Errors: JQ001, 22023.';
 
 do $$ begin perform _finish_release(); end $$;
 

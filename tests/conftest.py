@@ -39,6 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "slow: long or probabilistic; runs in `make lab`")
     config.addinivalue_line(
         "markers", "maintenance_may_fail: claims may warn of failed maintenance"
     )

@@ -19,6 +19,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 from pgq_sql._schema import _install
@@ -93,7 +94,8 @@ def sources(root: Path) -> list[Source]:
         raise Mistake("sql/manifest.txt is missing: list the files of sql/ in their order")
     manifest = (folder / "manifest.txt").read_text("utf-8")
     lines = [line.strip() for line in manifest.splitlines()]
-    listed = [line for line in lines if line and not line.startswith("#")]
+    entries = [line for line in lines if line and not line.startswith("#")]
+    listed = [path for entry in entries for path in _expand(folder, entry)]
     there = {path.relative_to(folder).as_posix() for path in folder.rglob("*.sql")}
     there.discard(Path(SINGLE).name)
     for path in sorted({path for path in listed if listed.count(path) > 1}):
@@ -108,6 +110,24 @@ def sources(root: Path) -> list[Source]:
             raise Mistake(f"sql/{source.path}: only ASCII is safe everywhere")
     _refuse_bad(found)
     return found
+
+
+def _expand(folder: Path, entry: str) -> list[str]:
+    """Return the files of a manifest entry.
+
+    PostgreSQL checks the body of a function in SQL when it is created, so such a function comes
+    after those that it calls.
+    """
+    if not entry.endswith("/"):
+        return [entry]
+    texts = {path.stem: path.read_text("utf-8") for path in sorted((folder / entry).glob("*.sql"))}
+    calls = {
+        name: [other for other in texts if other != name and re.search(rf"\b{other}\(", text)]
+        if "\nlanguage sql\n" in text
+        else []
+        for name, text in texts.items()
+    }
+    return [f"{entry}{name}.sql" for name in TopologicalSorter(calls).static_order()]
 
 
 def _refuse_bad(found: Iterable[Source]) -> None:
