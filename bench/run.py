@@ -1,4 +1,4 @@
-"""Measure side by side: `make bench`, `bench/run.py --only sustained --repeat 5`."""
+"""Measure side by side: `make bench`, `python -m bench.run --only sustained --repeat 5`."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import time
 import traceback
 from datetime import UTC, datetime
 
-from report import PAGE, RESULTS, told, write
-from result import Result, Run, path
-from scenario import Scenario, Size
-from scenarios import SCENARIOS
-from server import Server
+from bench.harness.result import Result, Run, path
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Server
+from bench.report.page import PAGE, RESULTS, told, write
+from bench.scenarios import SCENARIOS
 
 
 def main() -> int:

@@ -20,7 +20,7 @@ from typing import Any, LiteralString, NamedTuple
 
 import psycopg
 
-from server import ROOT, Connection, Server
+from bench.harness.server import ROOT, Connection, Server
 
 OLD_COMMIT = "e1616ce"
 """Package 0.1.0, release 0001."""

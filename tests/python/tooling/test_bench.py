@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from result import Result
-    from scenario import Scenario
+    from bench.harness.result import Result
+    from bench.harness.scenario import Scenario
     from support.servers import Server
 
     Measure = Callable[[Scenario], Result]
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 @pytest.fixture
 def measure(server: Server, monkeypatch: pytest.MonkeyPatch) -> Measure:
     """One round of a scenario, not the first one, on a database of its own."""
-    monkeypatch.syspath_prepend(ROOT / "bench")
-    from report import verdict
-    from result import Result
-    from scenario import Size
-    from server import Server as Measured
+    monkeypatch.syspath_prepend(ROOT)
+    from bench.harness.result import Result
+    from bench.harness.scenario import Size
+    from bench.harness.server import Server as Measured
+    from bench.report.page import verdict
 
     programs = embedded_bindir()
     if programs is None:
@@ -54,10 +54,10 @@ def measure(server: Server, monkeypatch: pytest.MonkeyPatch) -> Measure:
 
 
 def test_each_kind_of_benchmark(measure: Measure, tmp_path: Path) -> None:
-    from report import write
-    from result import Result
-    from scenarios import COURSES, CROWDS, FEW, MANY, ORDERED, SHAPES, STEADY, WAKING
-    from shape import Contents, Statistics
+    from bench.harness.result import Result
+    from bench.report.page import write
+    from bench.scenarios import COURSES, CROWDS, FEW, MANY, ORDERED, SHAPES, STEADY, WAKING
+    from bench.scenarios.table_contents import Contents, Statistics
 
     contents = next(one for one in SHAPES if isinstance(one, Contents))
     ratios = tuple(aim for aim in contents.aims if aim.contender == MANY[-1].name)

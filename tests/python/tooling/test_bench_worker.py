@@ -15,9 +15,9 @@ from support.servers import ROOT, embedded_bindir
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from result import Result
-    from scenario import Scenario
-    from server import Server as Measured
+    from bench.harness.result import Result
+    from bench.harness.scenario import Scenario
+    from bench.harness.server import Server as Measured
     from support.servers import Server
 
     Measure = Callable[[Scenario], Result]
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 @pytest.fixture
 def measured(server: Server, monkeypatch: pytest.MonkeyPatch) -> Measured:
     """The server, for a benchmark to make its databases on."""
-    monkeypatch.syspath_prepend(ROOT / "bench")
-    from server import Server as Measured
+    monkeypatch.syspath_prepend(ROOT)
+    from bench.harness.server import Server as Measured
 
     programs = embedded_bindir()
     if programs is None:
@@ -38,8 +38,8 @@ def measured(server: Server, monkeypatch: pytest.MonkeyPatch) -> Measured:
 @pytest.fixture
 def measure(measured: Measured) -> Measure:
     """One round of a scenario, told as a result."""
-    from result import Result
-    from scenario import Size
+    from bench.harness.result import Result
+    from bench.harness.scenario import Size
 
     def one_round(scenario: Scenario) -> Result:
         runs = scenario.round(measured, Size(seconds=0.2, part=0.01), 1)
@@ -50,9 +50,9 @@ def measure(measured: Measured) -> Measure:
 
 
 def installed(scenario: Scenario) -> set[str]:
-    from drain import Drain
-    from memory import Memory
-    from pickup import Pickup
+    from bench.scenarios.drain import Drain
+    from bench.scenarios.memory import Memory
+    from bench.scenarios.pickup import Pickup
 
     assert isinstance(scenario, Drain | Memory | Pickup)
     return {subject.name for subject in scenario.subjects if subject.installed}
@@ -60,13 +60,13 @@ def installed(scenario: Scenario) -> set[str]:
 
 def judged(scenario: Scenario, result: Result) -> set[str]:
     """The words of its aims, but for those whose contenders are not installed."""
-    from report import verdict
+    from bench.report.page import verdict
 
     return {verdict(aim, result)[3] for aim in scenario.aims if aim.measured(result)}
 
 
 def test_workers_settle_all_jobs(measure: Measure) -> None:
-    from scenarios import DRAINING
+    from bench.scenarios import DRAINING
 
     result = measure(DRAINING)
     assert result.runs.keys() == installed(DRAINING) >= {"bare", "ours", "ours, Worker"}
@@ -77,7 +77,7 @@ def test_workers_settle_all_jobs(measure: Measure) -> None:
 
 
 def test_idle_workers_pick_up(measure: Measure) -> None:
-    from scenarios import PICKUP
+    from bench.scenarios import PICKUP
 
     result = measure(PICKUP)
     assert result.runs.keys() == installed(PICKUP) >= {"bare", "ours", "ours, Worker"}
@@ -87,7 +87,7 @@ def test_idle_workers_pick_up(measure: Measure) -> None:
 
 
 def test_memory_of_workers(measure: Measure) -> None:
-    from scenarios import MEMORY
+    from bench.scenarios import MEMORY
 
     result = measure(MEMORY)
     assert result.runs.keys() == installed(MEMORY) == {"ours", "ours, Worker"}
@@ -98,7 +98,7 @@ def test_memory_of_workers(measure: Measure) -> None:
 
 
 def test_clients_enqueue(measure: Measure) -> None:
-    from scenarios import ENQUEUEING
+    from bench.scenarios import ENQUEUEING
 
     result = measure(ENQUEUEING)
     assert result.runs.keys() == {"bare", "ours", "bare, async", "ours, async"}
@@ -106,7 +106,7 @@ def test_clients_enqueue(measure: Measure) -> None:
 
 
 def test_bare_statement_is_the_clients(measured: Measured) -> None:
-    from calls import DOCUMENT, STATEMENT
+    from bench.scenarios.client_overhead import DOCUMENT, STATEMENT
 
     with Client(measured.dsn) as client:
         sent = client._statements.call("enqueue", {"queue": "bench", "payload": DOCUMENT})
@@ -114,7 +114,7 @@ def test_bare_statement_is_the_clients(measured: Measured) -> None:
 
 
 def test_worker_that_fails_says_why(measured: Measured) -> None:
-    from workers import ASYNC, running
+    from bench.harness.workers import ASYNC, running
 
     subject = replace(ASYNC, worker="no such worker")
     with (
@@ -125,9 +125,9 @@ def test_worker_that_fails_says_why(measured: Measured) -> None:
 
 
 def test_aim_without_its_contender(measured: Measured, tmp_path: Path) -> None:
-    from report import verdict, write
-    from result import Result, Run
-    from scenarios import DRAINING
+    from bench.harness.result import Result, Run
+    from bench.report.page import verdict, write
+    from bench.scenarios import DRAINING
 
     figures = {"jobs_per_second": 1.0, "client_us": 1.0, "cpu_us": 1.0}
     runs = {name: [Run(figures)] for name in ("bare", "ours")}

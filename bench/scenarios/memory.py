@@ -8,11 +8,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from contenders import OURS, sized
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
-from workers import Subject, running
+from bench.harness.contenders import OURS, sized
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
+from bench.harness.workers import Subject, running
 
 TENTHS = 10
 

@@ -2,19 +2,9 @@
 
 from __future__ import annotations
 
-from calls import Enqueueing
-from course import Course
-from drain import Drain
-from latency import Latency
-from memory import Memory
-from ordered import Case, Drained, Limited, Load, OneByOne
-from pickup import Pickup
-from result import Aim
-from scenario import Scenario
-from sessions import Sessions
-from shape import ORDERS, Content, Contents, Statistics
-from steady import Steady
-from workers import (
+from bench.harness.result import Aim
+from bench.harness.scenario import Scenario
+from bench.harness.workers import (
     ASYNC,
     BARE,
     BATCHES,
@@ -25,6 +15,16 @@ from workers import (
     PROCRASTINATE,
     THREADS,
 )
+from bench.scenarios.client_overhead import Enqueueing
+from bench.scenarios.drain import Drain
+from bench.scenarios.latency import Latency
+from bench.scenarios.memory import Memory
+from bench.scenarios.ordered import Case, Drained, Limited, Load, OneByOne
+from bench.scenarios.pickup import Pickup
+from bench.scenarios.sessions import Sessions
+from bench.scenarios.table_contents import ORDERS, Content, Contents, Statistics
+from bench.scenarios.throughput import Steady
+from bench.scenarios.time_series import Course
 
 RATE = "jobs_per_second"
 COSTS = (RATE, "cpu_us", "wal_bytes", "wal_records", "wal_pages", "commits", "hot_share")

@@ -17,7 +17,7 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import IO
 
-from contenders import OURS, PAYLOAD
+from bench.harness.contenders import OURS, PAYLOAD
 
 PROGRAM = Path(__file__).with_name("worker_main.py")
 PATIENCE = 60.0

@@ -5,10 +5,10 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
-from workers import PATIENCE, Subject, running
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
+from bench.harness.workers import PATIENCE, Subject, running
 
 SLOWEST = 50
 """Jobs a second that any worker does."""

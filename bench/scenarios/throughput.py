@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from contenders import CONTENDERS, OURS, Contender
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
+from bench.harness.contenders import CONTENDERS, OURS, Contender
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
 
 Part = Literal["enqueue", "enqueue_many", "claim", "ack"]
 

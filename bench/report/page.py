@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from plot import plot
-from result import Aim, Result
-from scenario import Scenario
-from scenarios import SCENARIOS
+from bench.harness.result import Aim, Result
+from bench.harness.scenario import Scenario
+from bench.report.plot import plot
+from bench.scenarios import SCENARIOS
 
-ROOT = Path(__file__).resolve().parents[1]
-RESULTS = Path(__file__).parent / "results"
+ROOT = Path(__file__).resolve().parents[2]
+RESULTS = ROOT / "bench" / "results"
 PAGE = ROOT / "docs" / "performance.md"
 
 LABELS = {

@@ -10,11 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from queue import SimpleQueue
 
-from contenders import OURS, PAYLOAD
+from bench.harness.contenders import OURS, PAYLOAD
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
 from pgq_sql import Client, RunningJob, Worker
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
 
 PATIENCE = 10.0
 BARE_INSERT = f"""

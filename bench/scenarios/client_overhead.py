@@ -10,11 +10,11 @@ from dataclasses import dataclass
 
 import psycopg
 
-from contenders import OURS
+from bench.harness.contenders import OURS
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Server
 from pgq_sql import AsyncClient, Client
-from result import Run
-from scenario import Scenario, Size
-from server import Server
 
 DOCUMENT = {"id": 1, "t": 1234567890123, "to": "user@example.com", "k": "w"}
 STATEMENT = b"""\

@@ -18,7 +18,7 @@ from typing import Protocol
 import psycopg
 from psycopg.conninfo import make_conninfo
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 CONNECTIONS = 120
 """max_connections: a hundred sessions and those that look on. All other settings are stock."""
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import statistics
 from dataclasses import dataclass
 
-from contenders import OURS, sized
-from result import Run
-from scenario import Scenario, Size
-from server import Server
+from bench.harness.contenders import OURS, sized
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Server
 
 # A job that two sessions had at once is gone, or has a newer token, for one of them. Dividing by
 # zero ends that client of pgbench, and so the run.

@@ -14,8 +14,8 @@ from itertools import chain
 
 from psycopg import pq
 
-from contenders import Contender, positional, sized
-from server import Connection, Server
+from bench.harness.contenders import Contender, positional, sized
+from bench.harness.server import Connection, Server
 
 
 class Prepared:

@@ -10,14 +10,14 @@ from dataclasses import dataclass, replace
 import psycopg
 from psycopg.conninfo import make_conninfo
 
-from calls import DOCUMENT
-from contenders import PAYLOAD
-from latency import BARE_INSERT, percentiles
+from bench.harness.contenders import PAYLOAD
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
+from bench.harness.workers import LISTENER, PATIENCE, PGQUEUER_ONE, Running, Subject, running
+from bench.scenarios.client_overhead import DOCUMENT
+from bench.scenarios.latency import BARE_INSERT, percentiles
 from pgq_sql import Client
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
-from workers import LISTENER, PATIENCE, PGQUEUER_ONE, Running, Subject, running
 
 WARMING = 3
 """Jobs that do not count: plans are made, and connections opened."""

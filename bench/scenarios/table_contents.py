@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from claimers import Claimer, Crew
-from contenders import LANE, OURS, PAYLOAD, sized
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
+from bench.harness.claimers import Claimer, Crew
+from bench.harness.contenders import LANE, OURS, PAYLOAD, sized
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
 
 RATE = "claim_ack_per_second"
 

@@ -9,9 +9,9 @@ import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from course import Course
-from result import Result
-from scenario import Scenario
+from bench.harness.result import Result
+from bench.harness.scenario import Scenario
+from bench.scenarios.time_series import Course
 
 COLOURS = {"ours": "#1f5fa8", "plain": "#c2571a"}
 ROWS = (

@@ -8,11 +8,11 @@ import time
 from array import array
 from dataclasses import dataclass, field, replace
 
-from claimers import Claimer, Crew, Prepared
-from contenders import OURS, PAYLOAD
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
+from bench.harness.claimers import Claimer, Crew, Prepared
+from bench.harness.contenders import OURS, PAYLOAD
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
 
 RATE = "jobs_per_second"
 

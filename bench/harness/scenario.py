@@ -5,8 +5,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 
-from result import Aim, Run
-from server import Server
+from bench.harness.result import Aim, Run
+from bench.harness.server import Server
 
 
 @dataclass(frozen=True)

@@ -14,11 +14,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal
 
-from claimers import Claimer, Crew, Prepared
-from contenders import OURS, PLAIN, Contender
-from result import Run
-from scenario import Scenario, Size
-from server import Connection, Server
+from bench.harness.claimers import Claimer, Crew, Prepared
+from bench.harness.contenders import OURS, PLAIN, Contender
+from bench.harness.result import Run
+from bench.harness.scenario import Scenario, Size
+from bench.harness.server import Connection, Server
 
 IN_PER_SECOND = 3000
 TOGETHER = 30

@@ -1,0 +1,1 @@
+"""The server, contenders and load generators that scenarios share."""

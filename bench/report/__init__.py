@@ -1,0 +1,1 @@
+"""Generates docs/performance.md and its plot."""
