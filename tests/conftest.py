@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
+import threading
 from typing import TYPE_CHECKING, Any
 
 import psycopg
@@ -16,9 +17,10 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from harness.mutation.mutations import named, plant
+from pgq_sql import Client
 from support.fixtures import CHOICE, AsRole, Connect, dbname_of, no_session_left
 from support.proxy import Proxy
-from support.servers import Choice, Connection, Server, install
+from support.servers import Choice, Connection, Server, install, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -101,7 +103,9 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
     started = request.config.stash[CHOICE].start()
     request.config.stash[LABEL] = started.label
     try:
-        yield started
+        with started.admin() as started.control:
+            yield started
+        started.control = None
         started.drop_role(started.owner)
     finally:
         started.close()
@@ -215,3 +219,29 @@ def as_role(role: Callable[[], str], conn: Connection, connect: Connect) -> AsRo
         return connect(dsn)
 
     return make
+
+
+@pytest.fixture
+def client(database):
+    """A client of `database`, in which the queue "q" exists with default settings."""
+    with Client(database) as client:
+        client.create_queue("q")
+        yield client
+
+
+@pytest.fixture(scope="module")
+def opened(server, template):
+    """A `Stage` for interleaving tests, on one database for the whole module."""
+    # Imported here so that pytest rewrites the module's assertions.
+    from harness.races.interleaving import staged
+
+    with staged(server, template) as stage:
+        yield stage
+
+
+@pytest.fixture
+def no_thread_left():
+    """Fails the test if it leaves a thread running. Apply it with `pytest.mark.usefixtures`."""
+    before = set(threading.enumerate())
+    yield
+    wait_until(lambda: set(threading.enumerate()) <= before, 20, message="the end of all threads")

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 import warnings
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, LiteralString
@@ -22,7 +22,6 @@ from urllib.parse import quote
 
 import psycopg
 from psycopg import sql
-from pytest_postgresql.janitor import DatabaseJanitor
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -61,6 +60,7 @@ class Server:
     close: Callable[[], None] = field(default=lambda: None)
     # Copying files needs a checkpoint: where fsync is off that is cheap, and then the faster way.
     strategy: str = field(default="wal_log")
+    control: Connection | None = None
 
     def dsn(self, dbname: str = "postgres", user: str | None = None, password: str = "") -> str:
         """The URI of a database; as the administrator unless another role is named."""
@@ -81,25 +81,24 @@ class Server:
         """A new autocommit connection of the administrator."""
         return psycopg.connect(self.dsn(dbname), autocommit=True, application_name="pgq-admin")
 
+    def execute(self, statement, params=None):
+        """Run a statement as the administrator and return its rows, if any."""
+        with nullcontext(self.control) if self.control else self.admin() as admin:
+            cursor = admin.execute(statement, params)
+            return cursor.fetchall() if cursor.description else []
+
     @contextmanager
-    def database(self, template: str | None = None, *, prefix: str = "pgq_test") -> Iterator[str]:
-        """A database that belongs to `owner`; the value is its name. Dropped at the end."""
-        janitor = DatabaseJanitor(
-            user=self.user,
-            password=self.password,
-            host=self.host,
-            port=self.port,
-            dbname=f"{prefix}_{secrets.token_hex(6)}",
-            template_dbname=template or "template0",
-        )
-        with janitor:
-            with self.admin() as admin:
-                admin.execute(
-                    sql.SQL("alter database {} owner to {}").format(
-                        sql.Identifier(janitor.dbname), sql.Identifier(self.owner)
-                    )
-                )
-            yield janitor.dbname
+    def database(self, template=None, *, prefix="pgq_test"):
+        """Create a database that belongs to `owner`, yield its name, and drop it."""
+        name = f"{prefix}_{secrets.token_hex(6)}"
+        create = sql.SQL("create database {} owner {} template {} strategy {}")
+        names = (name, self.owner, template or "template0", self.strategy)
+        self.execute(create.format(*map(sql.Identifier, names)))
+        try:
+            yield name
+        finally:
+            drop = sql.SQL("drop database if exists {} with (force)")
+            self.execute(drop.format(sql.Identifier(name)))
 
     def create_role(self, prefix: str = "pgq_role") -> tuple[str, str]:
         """Make an ordinary login role; the answer is its name and its password."""
@@ -123,12 +122,11 @@ class Server:
 
     def sessions(self, dbname: str) -> list[tuple[object, ...]]:
         """The client sessions of a database: pid, application_name, state, query."""
-        with self.admin() as admin:
-            return admin.execute(
-                "select pid, application_name, state, query from pg_stat_activity"
-                " where datname = %s and backend_type = 'client backend' order by pid",
-                [dbname],
-            ).fetchall()
+        return self.execute(
+            "select pid, application_name, state, query from pg_stat_activity"
+            " where datname = %s and backend_type = 'client backend' order by pid",
+            [dbname],
+        )
 
 
 @dataclass(frozen=True)
