@@ -17,11 +17,12 @@ from textwrap import dedent
 from types import MappingProxyType
 
 from support import servers
+from support.forked import run_module
 from support.servers import ROOT, SINGLE_FILE
 
 NEWEST = "0002"
 
-# What a schema may be called when its owner wants to see everything break.
+# A schema name with every character that needs quoting somewhere.
 ODD = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'
 
 
@@ -42,39 +43,46 @@ def run(
     fails: bool = False,
     env: Mapping[str, str] = MappingProxyType({}),
 ) -> Done:
-    """Run a command; unless it `fails`, it has to succeed and be silent about errors."""
-    given = {name: value for name, value in os.environ.items() if name != "PGQ_DSN"}
-    if dsn is not None:
-        given["PGQ_DSN"] = dsn
+    """Run a command, and assert that it succeeds or, with `fails`, that it fails."""
     done = subprocess.run(
         [str(part) for part in command],
         input=text,
         cwd=cwd,
-        env={**given, "PYTHONWARNINGS": "error", **env},
+        env=_environment(dsn, env),
         capture_output=True,
         text=True,
         encoding="utf-8",
         check=False,
     )
-    told = f"{command} ended with {done.returncode}\n{done.stdout}{done.stderr}"
-    assert (done.returncode != 0) == fails, told
-    return Done(done.returncode, done.stdout, done.stderr)
+    return _checked(command, Done(done.returncode, done.stdout, done.stderr), fails)
 
 
-def alembic(dsn: str | None, *arguments: str, cwd: Path = ROOT, fails: bool = False) -> Done:
-    """The repository's alembic.ini, or that of another folder."""
-    return run(sys.executable, "-m", "alembic", *arguments, dsn=dsn, cwd=cwd, fails=fails)
+def alembic(dsn, *arguments, cwd=ROOT, fails=False):
+    """Run Alembic with the alembic.ini in `cwd`."""
+    result = run_module("alembic", arguments, text=None, cwd=cwd, env=_environment(dsn, {}))
+    return _checked(arguments, Done(*result), fails)
 
 
-def pgq(
-    dsn: str | None,
-    *arguments: str,
-    fails: bool = False,
-    env: Mapping[str, str] = MappingProxyType({}),
-) -> Done:
-    """Our own command, from a folder that has nothing to do with it."""
-    command = (sys.executable, "-m", "pgq_sql.cli", *arguments)
-    return run(*command, dsn=dsn, cwd=Path(tempfile.gettempdir()), fails=fails, env=env)
+def pgq(dsn, *arguments, text=None, cwd=None, fails=False, env=MappingProxyType({})):
+    """Run `pgq`, by default outside the source tree."""
+    cwd = cwd or Path(tempfile.gettempdir())
+    if any(name.startswith(("PYTHON", "LC_", "TZ")) for name in env):  # read at start-up only
+        command = (sys.executable, "-m", "pgq_sql.cli", *arguments)
+        return run(*command, dsn=dsn, text=text, cwd=cwd, fails=fails, env=env)
+    words = [str(argument) for argument in arguments]
+    result = run_module("pgq_sql.cli", words, text=text, cwd=cwd, env=_environment(dsn, env))
+    return _checked(arguments, Done(*result), fails)
+
+
+def _environment(dsn, extra):
+    inherited = {name: value for name, value in os.environ.items() if name != "PGQ_DSN"}
+    database = {} if dsn is None else {"PGQ_DSN": dsn}
+    return {**inherited, **database, "PYTHONWARNINGS": "error", **extra}
+
+
+def _checked(command, done, fails):
+    assert (done.code != 0) == fails, f"{command} exited with {done.code}\n{done.out}{done.err}"
+    return done
 
 
 def psql(dsn: str, *arguments: str | Path, text: str | None = None, fails: bool = False) -> Done:
