@@ -1145,6 +1145,18 @@ $$;
 comment on function _find_queue is
   'The queue with that name in its current version; JQ001 if there is none. Private.';
 
+-- _first_lane: returns the lowest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return queue_id << 16;
+
+comment on function _first_lane is 'Returns the lowest possible lane id of a queue. Private.';
+
 -- _fixed_interval: a duration without days and months, which would depend on the caller's time zone: '120
 -- days' is an hour short where the clocks change in between.
 --
@@ -1202,6 +1214,19 @@ $$;
 comment on function _handle_failover is
   'Starts a new epoch if the server''s WAL timeline has changed. Private.';
 
+-- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_parked_group()
+returns integer
+language sql
+immutable
+return 3;
+
+comment on function _turn_parked_group is
+  'Returns job.turn for a job that is parked until its group has a free slot. Private.';
+
 -- _job_state: what to answer about a job that a control function cannot change.
 --
 -- Locks:  none.
@@ -1237,6 +1262,30 @@ $$;
 
 comment on function _job_state is
   'running, waiting, suspended, scheduled, ready or, if there is no such live job, gone. Private.';
+
+-- _lane_id: returns the id of the lane for a queue and a priority.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_id(queue_id bigint, priority integer default 0)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + (priority::bigint + 32768);
+
+comment on function _lane_id is 'Returns the id of the lane for a queue and a priority. Private.';
+
+-- _last_lane: returns the highest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _last_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + 65535;
+
+comment on function _last_lane is 'Returns the highest possible lane id of a queue. Private.';
 
 -- _lock_queue_table: lets one transaction at a time change what queues there are and how they are set.
 -- linking: the change makes or ends a way for dead letters.
@@ -1284,6 +1333,20 @@ $$;
 
 comment on function _lost_or_gone is '''lost'' if the job lives, else ''gone''. Private.';
 
+-- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
+create or replace function _needs_evaluation(linked boolean, children bigint)
+returns boolean
+language sql
+immutable
+return (linked and children is null) is true;
+
+comment on function _needs_evaluation is
+  'Returns whether a job has links that no claim has evaluated yet. Private.';
+
 -- _now: the one clock. Leases, due times and marks compare with nothing else, so tests can replace
 -- this function and thereby move time.
 --
@@ -1299,6 +1362,31 @@ volatile
 return clock_timestamp();
 
 comment on function _now is 'Database clock: the only one that decides anything. Private.';
+
+-- _priority_of: returns the priority of a lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _priority_of(lane_id bigint)
+returns integer
+language sql
+immutable
+return ((lane_id & 65535) - 32768)::integer;
+
+comment on function _priority_of is 'Returns the priority of a lane. Private.';
+
+-- _queue_of: returns the id of the queue that a lane belongs to.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The expression must match the first column of the indexes job_line and job_place.
+create or replace function _queue_of(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id >> 16;
+
+comment on function _queue_of is 'Returns the id of the queue that a lane belongs to. Private.';
 
 -- _require_read_committed: refuses a transaction whose snapshot may be older than what it changes.
 -- what: which call it is, for the message.
@@ -1360,6 +1448,58 @@ $$;
 comment on function _start_epoch is
   'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';
 
+-- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_holds_slot()
+returns integer
+language sql
+immutable
+return 1;
+
+comment on function _turn_holds_slot is
+  'Returns job.turn for a job that holds a slot of its group. Private.';
+
+-- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_parked_dependency()
+returns integer
+language sql
+immutable
+return 4;
+
+comment on function _turn_parked_dependency is
+  'Returns job.turn for a job that is parked until another job ends. Private.';
+
+-- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_queued()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _turn_queued is
+  'Returns job.turn for a job that is at its original position, or is suspended. Private.';
+
+-- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_unparked()
+returns integer
+language sql
+immutable
+return 2;
+
+comment on function _turn_unparked is
+  'Returns job.turn for a job that is back in its lane with a new run_at. Private.';
+
 -- _wal_timeline: how often this server has taken over from another, or was recovered to a point in
 -- time. What it had not received by then, or came after that point, it may number anew.
 --
@@ -1408,6 +1548,19 @@ immutable
 return case when isfinite(duration) then _fixed_interval(duration) else duration end;
 
 comment on function _fixed_interval_or_inf is '_fixed_interval, but infinity stays. Private.';
+
+-- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_parked(turn smallint)
+returns boolean
+language sql
+immutable
+return turn >= _turn_parked_group();
+
+comment on function _is_parked is
+  'Returns whether job.turn is one of the two parked states, or null if it is null. Private.';
 
 -- _capabilities: who may call what: the one place that says so.
 --
@@ -2576,6 +2729,29 @@ $$;
 comment on function _register_producer is
   'Announces this transaction as a producer of the lane; answers a run_at that no mark has '
   'passed. Private.';
+
+-- _watermark: returns the current watermark of a lane, or no row if it has none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
+--         relies on the pinned search_path of the calling function.
+--         After the clock is set back, new jobs can lie below the watermark. Callers guard against
+--         that in their join condition:
+--         * Readers of ready jobs require `head <= clock`. Ignoring a valid watermark costs them
+--           only one longer scan.
+--         * Writers of watermarks and _queue_tail allow one more second, because a concurrent
+--           session may have read the clock later, and starting over is expensive.
+--         * Callers that only schedule maintenance or report on it need no guard.
+create or replace function _watermark(lane_id bigint)
+returns setof mark
+language sql
+stable
+as $$
+  select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
+$$;
+
+comment on function _watermark is 'Returns the current watermark of a lane, if any. Private.';
 
 -- _bucket_lock_key: the key of the advisory lock on (lane, slot) that a producer holds who began in it.
 --

@@ -1,0 +1,11 @@
+-- _first_lane: returns the lowest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return queue_id << 16;
+
+comment on function _first_lane is 'Returns the lowest possible lane id of a queue. Private.';

@@ -1,0 +1,12 @@
+-- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_parked(turn smallint)
+returns boolean
+language sql
+immutable
+return turn >= _turn_parked_group();
+
+comment on function _is_parked is
+  'Returns whether job.turn is one of the two parked states, or null if it is null. Private.';

@@ -1,0 +1,11 @@
+-- _lane_id: returns the id of the lane for a queue and a priority.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_id(queue_id bigint, priority integer default 0)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + (priority::bigint + 32768);
+
+comment on function _lane_id is 'Returns the id of the lane for a queue and a priority. Private.';

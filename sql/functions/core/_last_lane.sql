@@ -1,0 +1,11 @@
+-- _last_lane: returns the highest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _last_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + 65535;
+
+comment on function _last_lane is 'Returns the highest possible lane id of a queue. Private.';

@@ -1,0 +1,13 @@
+-- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
+create or replace function _needs_evaluation(linked boolean, children bigint)
+returns boolean
+language sql
+immutable
+return (linked and children is null) is true;
+
+comment on function _needs_evaluation is
+  'Returns whether a job has links that no claim has evaluated yet. Private.';

@@ -1,0 +1,11 @@
+-- _priority_of: returns the priority of a lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _priority_of(lane_id bigint)
+returns integer
+language sql
+immutable
+return ((lane_id & 65535) - 32768)::integer;
+
+comment on function _priority_of is 'Returns the priority of a lane. Private.';

@@ -1,0 +1,12 @@
+-- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_holds_slot()
+returns integer
+language sql
+immutable
+return 1;
+
+comment on function _turn_holds_slot is
+  'Returns job.turn for a job that holds a slot of its group. Private.';

@@ -1,0 +1,12 @@
+-- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_parked_dependency()
+returns integer
+language sql
+immutable
+return 4;
+
+comment on function _turn_parked_dependency is
+  'Returns job.turn for a job that is parked until another job ends. Private.';

@@ -1,0 +1,12 @@
+-- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_queued()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _turn_queued is
+  'Returns job.turn for a job that is at its original position, or is suspended. Private.';
