@@ -2543,6 +2543,7 @@ begin
       and j.lease_until is null
       and (j.expires_at is null or j.expires_at > clock)
     order by j.run_at, j.id
+    -- test point: watermark limit
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (
@@ -2715,6 +2716,7 @@ begin
   end if;
   loop
     slot := _time_bucket(clock);
+    -- test point: producer lock
     perform
       pg_advisory_xact_lock_shared(lane_key),
       pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),
@@ -3627,6 +3629,7 @@ begin
           from generate_series(cardinality(holders) + 1, target.group_limit));
         continue;
       end if;
+      -- test point: flag slot holders
       update job j
       set awaited = true
       where j.id = any (array(
@@ -3644,6 +3647,7 @@ begin
         insert into passed_over (queue_id, group_key) values (target.id, crowded);
       end if;
     end if;
+    -- test point: park group jobs
     update job j
     set turn = 3, resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
     where j.id = any (array(
@@ -4042,6 +4046,7 @@ begin
       where d.queue_id = _reserve_key.queue_id
         and d.key >= _reserve_key.key collate "C"
         and d.key <= _reserve_key.key collate "C"
+      -- test point: dedup key order
       order by d.key desc limit 1;
     end if;
     if found and (seen.until is not null or not looks) then
@@ -4723,6 +4728,7 @@ begin
     children = case when not exists (select from link l where l.job_id = j.id offset 0)
       then coalesce(j.children, 0) else j.children end
   where j.id = any (others) and (j.linked is null or not _written_by_this_xact(j.xmin));
+  -- test point: park dependents
   with held as (
     update job j
     set turn = 4,
@@ -5597,11 +5603,13 @@ begin
         and q.policy = 'standard'
         and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
+        -- test point: enqueue lock
         and pg_try_advisory_xact_lock_shared(_lane_lock_key((q.id << 16) + 32768))
         and pg_try_advisory_xact_lock_shared(
           _bucket_lock_key((q.id << 16) + 32768, current_timestamp))
       offset 0
     ) s
+    -- test point: enqueue bucket check
     where _time_bucket(s.clock) = _time_bucket(current_timestamp)
     returning id, 'inserted', lane_id, _no_idle_consumer(lane_id >> 16)
     into job_id, outcome, lane, nobody_waits;
@@ -10849,6 +10857,7 @@ begin
     perform _handle_failover();
   end if;
   perform set_config(tended, until::text, false);
+  -- test point: maintenance isolation check
   if current_setting('transaction_isolation') <> 'read committed'
     or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
   then
@@ -10877,6 +10886,7 @@ begin
         select * into target from queue q where q.id = _maintain_queue.queue_id and q.current;
         perform _park_group_backlog(target, 100);
       end if;
+      -- test point: maintenance sweep
       perform _sweep_queue(queue_id, 1000);
     exception when others then
       failure := sqlerrm;
@@ -11159,6 +11169,7 @@ begin
     where j.id = any (lost || unseen);
   end if;
 
+  -- test point: sweep tail
   select j.run_at, j.id into oldest, oldest_id
   from job j
   where j.lane_id = _sweep_lane.lane_id
@@ -11642,6 +11653,7 @@ begin
   if linked then
     perform _evaluate_group_heads(target, front.groups);
   end if;
+  -- test point: grouped claim clock
   clock := _now();
   next_ones := case target.group_limit
     when 1 then _first_in_groups(target, front.groups, tail, clock)
@@ -11664,6 +11676,7 @@ begin
       next_ones := _order_candidates(singles, '{}', true);
     end if;
   end if;
+  -- test point: grouped claim update
   return query
   with claimed as (
     update job j
@@ -12119,6 +12132,7 @@ begin
     ) j;
   end if;
 
+  -- test point: limit usage read
   update job j
   set lease_until = least(j.lease_until, j.enqueued_at)
   where j.id = any (array(
@@ -12549,6 +12563,7 @@ begin
     return;
   end if;
 
+  -- test point: claim update
   return query
   with claimed as (
     update job j
@@ -12578,6 +12593,7 @@ begin
           and r.lane_id > 0
           and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
           and r.run_at <= clock
+          -- test point: claim lease check
           and r.lease_until is null
           and r.turn is null
           and (r.expires_at is null or r.expires_at > clock)

@@ -52,6 +52,7 @@ begin
   if linked then
     perform _evaluate_group_heads(target, front.groups);
   end if;
+  -- test point: grouped claim clock
   clock := _now();
   next_ones := case target.group_limit
     when 1 then _first_in_groups(target, front.groups, tail, clock)
@@ -74,6 +75,7 @@ begin
       next_ones := _order_candidates(singles, '{}', true);
     end if;
   end if;
+  -- test point: grouped claim update
   return query
   with claimed as (
     update job j

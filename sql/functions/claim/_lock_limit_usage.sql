@@ -48,6 +48,7 @@ begin
     ) j;
   end if;
 
+  -- test point: limit usage read
   update job j
   set lease_until = least(j.lease_until, j.enqueued_at)
   where j.id = any (array(

@@ -78,6 +78,7 @@ begin
     return;
   end if;
 
+  -- test point: claim update
   return query
   with claimed as (
     update job j
@@ -107,6 +108,7 @@ begin
           and r.lane_id > 0
           and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
           and r.run_at <= clock
+          -- test point: claim lease check
           and r.lease_until is null
           and r.turn is null
           and (r.expires_at is null or r.expires_at > clock)

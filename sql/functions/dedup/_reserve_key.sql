@@ -51,6 +51,7 @@ begin
       where d.queue_id = _reserve_key.queue_id
         and d.key >= _reserve_key.key collate "C"
         and d.key <= _reserve_key.key collate "C"
+      -- test point: dedup key order
       order by d.key desc limit 1;
     end if;
     if found and (seen.until is not null or not looks) then

@@ -56,6 +56,7 @@ begin
     children = case when not exists (select from link l where l.job_id = j.id offset 0)
       then coalesce(j.children, 0) else j.children end
   where j.id = any (others) and (j.linked is null or not _written_by_this_xact(j.xmin));
+  -- test point: park dependents
   with held as (
     update job j
     set turn = 4,

@@ -102,6 +102,7 @@ begin
           from generate_series(cardinality(holders) + 1, target.group_limit));
         continue;
       end if;
+      -- test point: flag slot holders
       update job j
       set awaited = true
       where j.id = any (array(
@@ -119,6 +120,7 @@ begin
         insert into passed_over (queue_id, group_key) values (target.id, crowded);
       end if;
     end if;
+    -- test point: park group jobs
     update job j
     set turn = 3, resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
     where j.id = any (array(

@@ -73,6 +73,7 @@ begin
       and j.lease_until is null
       and (j.expires_at is null or j.expires_at > clock)
     order by j.run_at, j.id
+    -- test point: watermark limit
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (

@@ -33,6 +33,7 @@ begin
   end if;
   loop
     slot := _time_bucket(clock);
+    -- test point: producer lock
     perform
       pg_advisory_xact_lock_shared(lane_key),
       pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),

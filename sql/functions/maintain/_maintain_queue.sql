@@ -38,6 +38,7 @@ begin
     perform _handle_failover();
   end if;
   perform set_config(tended, until::text, false);
+  -- test point: maintenance isolation check
   if current_setting('transaction_isolation') <> 'read committed'
     or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
   then
@@ -66,6 +67,7 @@ begin
         select * into target from queue q where q.id = _maintain_queue.queue_id and q.current;
         perform _park_group_backlog(target, 100);
       end if;
+      -- test point: maintenance sweep
       perform _sweep_queue(queue_id, 1000);
     exception when others then
       failure := sqlerrm;

@@ -112,6 +112,7 @@ begin
     where j.id = any (lost || unseen);
   end if;
 
+  -- test point: sweep tail
   select j.run_at, j.id into oldest, oldest_id
   from job j
   where j.lane_id = _sweep_lane.lane_id

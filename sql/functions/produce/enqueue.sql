@@ -74,11 +74,13 @@ begin
         and q.policy = 'standard'
         and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
+        -- test point: enqueue lock
         and pg_try_advisory_xact_lock_shared(_lane_lock_key((q.id << 16) + 32768))
         and pg_try_advisory_xact_lock_shared(
           _bucket_lock_key((q.id << 16) + 32768, current_timestamp))
       offset 0
     ) s
+    -- test point: enqueue bucket check
     where _time_bucket(s.clock) = _time_bucket(current_timestamp)
     returning id, 'inserted', lane_id, _no_idle_consumer(lane_id >> 16)
     into job_id, outcome, lane, nobody_waits;

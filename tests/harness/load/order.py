@@ -21,7 +21,7 @@ from harness.load.order_checks import Checker
 from harness.load.order_faults import SLOW_SPOTS
 from harness.load.order_history import History, now
 from harness.load.stress_actors import rows
-from support.injection import patch
+from support.injection import inject
 from support.sql import scalar
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ class Order(Stage):
                     [name, self.plan.visibility_timeout],
                 )
             for change in [*self.changes, *(SLOW_SPOTS if self.plan.slow_spots else [])]:
-                patch(conn, *change)
+                inject(conn, change)
             plan = self.plan
             cast: dict[str, tuple[int, Actor]] = {
                 "producer": (plan.producers, partial(self._try, produce)),

@@ -1,54 +1,44 @@
-"""Changes to the installed engine: faults that a run must notice, and pauses that help it."""
+"""Faults that an ordering run must detect, and random pauses that make races more likely."""
 
-from __future__ import annotations
-
-from harness.load.stress_faults import Change, paused
+from harness.load.stress_faults import PAUSE
+from support.injection import Change, insert_at, redefine, trigger, wrap
 
 SLOW_SPOTS: list[Change] = [
-    # Between a look at who has a place, or at the clock, and what is made of it.
-    paused("_claim_grouped", "  return query\n  with claimed as ("),
-    paused("_lock_limit_usage", "  update job j\n  set lease_until = least("),
-    paused("_park_group_backlog", "    update job j\n    set turn = 3"),
-    paused("_unpark_group_jobs", "    stamp := _register_job_lanes(ids);"),
-    # Between a look at whom a job has to wait for, and the wait.
-    paused("_park_dependents", "  with held as ("),
-    paused("_add_dependencies", "  select j.id, o.id as on_id into wrong"),
-    paused("_record_link_outcome", "  if concerned > 0 then"),
+    # Between reading the slot holders or the clock and acting on them.
+    insert_at("grouped claim update", PAUSE),
+    insert_at("limit usage read", PAUSE),
+    insert_at("park group jobs", PAUSE),
+    wrap("_register_job_lanes", before=PAUSE),
+    # Between reading a job's dependencies and parking or unparking it.
+    insert_at("park dependents", PAUSE),
+    wrap("_require_live_jobs", after=PAUSE),
+    wrap("_unpark_dependents", before=PAUSE),
 ]
 
 FAULTS: dict[str, tuple[str, list[Change]]] = {
     "limits are not locked": (
         "max_running",
-        [
-            (
-                "_lock_limit_usage",
-                "not pg_try_advisory_xact_lock(_limit_lock_key(target.id))",
-                "false",
-            )
-        ],
+        [redefine("_limit_lock_key", "return ORIGINAL # pg_backend_pid();")],
     ),
     "who has the place does not know that others wait": (
         "stranded",
-        [("_park_group_backlog", "set awaited = true", "set awaited = null")],
+        [trigger("before update of awaited on job", "new.awaited := null;", when="old.turn = 1")],
     ),
     "a job that is given back loses its place": (
         "overtaken",
         [
-            ("retry_many", "then 1 end", "then 0 end"),
-            ("retry_many", "coalesce(j.resume_at, j.run_at) end", "null::timestamptz end"),
+            trigger(
+                "before update on job",
+                "new.turn := 0; new.resume_at := null;",
+                when="old.lease_until is not null and new.lease_until is null and new.turn = 1",
+            )
         ],
     ),
     "a parent does not look at its other children": (
         "before its children",
-        [("_has_unmet_deps", "l.job_id = _has_unmet_deps.job_id and l.outcome is null", "false")],
+        [redefine("_has_unmet_deps", "return _failed_dependency($1, $2) is not null;")],
     ),
-    "the last child lets nobody go": (
-        "stranded",
-        [("_record_link_outcome", "  if concerned > 0 then", "  if false then")],
-    ),
-    "an ack does not look for children": (
-        "lost",
-        [("_requeue_parents", "  if cardinality(parents) = 0 then", "  if true then")],
-    ),
+    "the last child lets nobody go": ("stranded", [redefine("_unpark_dependents", "return;")]),
+    "an ack does not look for children": ("lost", [redefine("_requeue_parents", "return '{}';")]),
 }
-"""By what is wrong: what it shows as, and the changes."""
+"""Maps each fault to the violation it causes and the changes that inject it."""

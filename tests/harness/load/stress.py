@@ -15,9 +15,9 @@ import psycopg
 
 from harness.load.actor_pool import Stage
 from harness.load.stress_actors import ACTORS, QUEUE, claim_all, rows
-from harness.load.stress_faults import NO_SWEEP, SLOW_SPOTS
+from harness.load.stress_faults import SLOW_SPOTS, Change
 from harness.load.stress_ledger import Ledger, Stray
-from support.injection import patch
+from support.injection import NO_SWEEP, inject
 
 if TYPE_CHECKING:
     from harness.load.actor_pool import Actor
@@ -108,7 +108,7 @@ class Plan:
 class Stress(Stage):
     """A run of a plan against a fresh database with the schema."""
 
-    def __init__(self, dsn: str, plan: Plan, *faults: tuple[str, str, str]) -> None:
+    def __init__(self, dsn: str, plan: Plan, *faults: Change) -> None:
         super().__init__(dsn, plan.seed, deadly=plan.killers > 0)
         self.plan = plan
         self.faults = faults
@@ -139,8 +139,7 @@ class Stress(Stage):
             changes.append(NO_SWEEP)
         if self.plan.slow_spots:
             changes += SLOW_SPOTS
-        for change in changes:
-            patch(conn, *change)
+        inject(conn, *changes)
 
     def _cast(self) -> dict[str, tuple[int, Actor]]:
         counts = {

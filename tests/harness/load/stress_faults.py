@@ -1,95 +1,73 @@
-"""Changes to the installed engine: faults that a stress run must notice, and pauses that help it.
+"""Faults that a stress run must detect, and random pauses that make races more likely."""
 
-Each is (function, old text, new text), for `patch`.
-"""
+from support.injection import Change, insert_at, redefine, replace_at, trigger, wrap
 
-from __future__ import annotations
-
-Change = tuple[str, str, str]
-
-NO_SWEEP = ("_maintain_queue", "    perform _sweep_queue(queue_id, 1000);\n", "")
-
-
-def paused(function: str, anchor: str) -> Change:
-    """Sometimes waits before that text, as a process does that the machine does not run."""
-    pause = "perform pg_sleep(random() * 0.3) where random() < 0.05;"
-    return (function, anchor, f"    {pause}\n{anchor}")
-
+PAUSE = "perform pg_sleep(random() * 0.3) where random() < 0.05;"
+"""Simulates a backend that the operating system occasionally deschedules."""
 
 SLOW_SPOTS: list[Change] = [
-    # Before a producer takes its locks; after a new place is read, before a row is given it.
-    paused("_register_producer", "    perform\n      pg_advisory_xact_lock_shared("),
-    paused("retry_many", "  with updated as ("),
-    paused("release_many", "  with updated as ("),
-    (
-        "enqueue",
-        "and pg_try_advisory_xact_lock_shared(",
+    # Before a producer takes its locks, and between reading a new run_at and storing it.
+    insert_at("producer lock", PAUSE),
+    insert_at(
+        "enqueue lock",
         "and case when random() < 0.05 then (pg_sleep(random() * 0.3), 0) is not null"
-        " else true end and pg_try_advisory_xact_lock_shared(",
+        " else true end",
     ),
-    # Between what a mark is made from and the mark.
-    paused("_advance_watermarks", "    select j.run_at, j.id into first_ready"),
-    paused("_advance_watermarks", "    insert into mark "),
-    paused("_sweep_lane", "  select\n    array_agg(x.id order by x.id) filter (where x.spent)"),
-    paused("_sweep_lane", "  select j.run_at, j.id into oldest"),
-    paused("_sweep_lane", "  insert into mark "),
-    # Between housekeeping and the claim itself.
-    paused("claim", "  return query\n  with claimed"),
+    wrap("_register_job_lanes", after=PAUSE),
+    # Between the reads that determine a watermark and its insertion.
+    wrap("_producer_horizon", after=PAUSE),
+    insert_at("sweep tail", PAUSE),
+    trigger("before insert on mark", PAUSE),
+    # Between maintenance and the claim itself.
+    insert_at("claim update", PAUSE),
 ]
 
 FAULTS: dict[str, list[Change]] = {
     "the clock is read before the slot's lock": [
-        (
+        redefine(
             "_register_producer",
-            "    clock := _now();\n    exit when _time_bucket(clock) = slot;",
-            "    exit;",
+            "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
         ),
-        ("enqueue", "where _time_bucket(s.clock) = _time_bucket(current_timestamp)", ""),
+        replace_at("enqueue bucket check", ""),
     ],
     "the mark is taken from jobs that can be locked": [
-        (
-            "_advance_watermarks",
-            "    order by j.run_at, j.id\n    limit 1;",
-            "    order by j.run_at, j.id\n    limit 1\n    for update skip locked;",
-        ),
+        insert_at("watermark limit", "for update skip locked")
     ],
-    "old snapshots write marks": [
-        (
-            "_maintain_queue",
-            "current_setting('transaction_isolation') <> 'read committed'",
-            "false",
-        ),
-    ],
-    # Whoever has a transaction id below the snapshot's xmax is taken to have ended. But xmax is the
-    # newest *finished* transaction plus one, and others that began earlier may still be open.
+    "old snapshots write marks": [replace_at("maintenance isolation check", "if false")],
+    # Treats every transaction below the snapshot's xmax as finished. But xmax is the newest
+    # finished transaction plus one, and older transactions may still be open.
     "the bound is the newest finished transaction": [
-        (
+        redefine(
             "_producer_horizon",
-            "  if pg_try_advisory_lock(lane_key)",
-            "  return greatest(since, least(over, (\n"
-            "    select max(j.enqueued_at) from job j\n"
-            "    where j.lane_id = _producer_horizon.lane_id\n"
-            "      and j.xmin::text::bigint"
-            " < pg_snapshot_xmax(pg_current_snapshot())::text::bigint)));\n"
-            "  if pg_try_advisory_lock(lane_key)",
-        ),
+            """
+            return greatest($2, least(_time_bucket(_now()), (
+              select max(j.enqueued_at) from job j
+              where j.lane_id = $1
+                and j.xmin::text::bigint < pg_snapshot_xmax(pg_current_snapshot())::text::bigint)));
+            """,
+        )
     ],
     "open producers are ignored": [
-        ("_producer_horizon", "return greatest(since, slot);", "return greatest(since, over);"),
+        redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));")
     ],
     "a tail passes open producers": [
-        (
-            "_sweep_lane",
-            "  settled := _producer_horizon(lane_id, last.tail);",
-            "  settled := clock;",
-        ),
+        redefine(
+            "_producer_horizon",
+            """
+            declare stack text;
+            begin
+              get diagnostics stack = pg_context;
+              return case when stack ~ '_sweep_lane' then _now() else ORIGINAL end;
+            end;
+            """,
+        )
     ],
-    "claims take what runs": [("claim", "          and r.lease_until is null\n", "")],
+    "claims take what runs": [replace_at("claim lease check", "")],
     "an expired lease is dropped": [
-        (
-            "_sweep_lane",
-            "  recovered := coalesce(",
-            "  delete from job j where j.id = any (lost);\n  recovered := coalesce(",
-        ),
+        trigger(
+            "after update on job",
+            "delete from job where id = new.id;",
+            when="new.lease_until is null and new.last_error = 'lease expired'",
+        )
     ],
 }

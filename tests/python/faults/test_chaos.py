@@ -25,7 +25,7 @@ from harness.load.soak import Soak
 from pgq_sql import AsyncClient, Client
 from pgq_sql._db._conninfo import lives
 from support.fixtures import CHOICE
-from support.injection import patch
+from support.injection import inject, redefine
 from support.private_server import PrivateServer, bindir_for
 from support.servers import Connection, install
 from support.workers import PATIENCE
@@ -112,19 +112,18 @@ def test_the_ledger_notices(conn: Connection, database: str) -> None:
         assert tally.wrong() == {"left": 3, "lost": 1, "doubled": 1, "unexpected": 1}
 
         # An engine that forgets to look at the token, or at the lease.
-        fence = "j.token = ack.token and j.lease_until > _now()"
-        broken_ack(conn, fence, "true")
+        broken_ack(conn, "delete from job where id = $1; return 'acked';")
         assert client.ack(stale.job_id, stale.token) == "acked"
-        broken_ack(conn, "j.id = ack.job_id and true", "false")
+        broken_ack(conn, "return 'lost';")
         assert client.ack(live.job_id, live.token) == "lost"
     count(conn, tally, [])
     assert (tally.accepted, tally.turned_away) == (1, 1)
 
 
-def broken_ack(conn: Connection, old: str, new: str) -> None:
+def broken_ack(conn: Connection, body: str) -> None:
     conn.execute("alter function pgq_sql.ack set schema chaos")
     conn.execute("alter function unwatched.ack set schema pgq_sql")
-    patch(conn, "ack", old, new)
+    inject(conn, redefine("ack", body))
     conn.execute("alter function pgq_sql.ack set schema unwatched")
     conn.execute("alter function chaos.ack set schema pgq_sql")
 

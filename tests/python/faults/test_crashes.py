@@ -15,7 +15,7 @@ from harness.load.client_ledger import Receipts, consume, known, prepare, produc
 from harness.load.crash_run import KINDS, Crashes
 from pgq_sql import Client
 from support.fixtures import CHOICE
-from support.injection import patch
+from support.injection import inject, redefine
 from support.private_server import PrivateServer, bindir_for
 from support.servers import Connection, install
 
@@ -90,7 +90,11 @@ def test_an_ack_that_does_not_delete_is_noticed(
 ) -> None:
     prepare(conn)
     if not deletes:
-        patch(conn, "ack_many", "delete from job j", "update job j set lease_until = null")
+        body = """
+            update job set lease_until = null where id = any ($1);
+            return query select n, id, 'acked' from unnest($1) with ordinality u (id, n);
+        """
+        inject(conn, redefine("ack_many", body))
     told, rng = Receipts(), random.Random(1)
     with Client(database) as client, psycopg.connect(database, autocommit=True) as other:
         while len(told.acked) < 50:

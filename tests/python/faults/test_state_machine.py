@@ -11,7 +11,7 @@ import pytest
 
 from harness.oracles.state_machine import play
 from harness.races.interleaving import staged
-from support.injection import patch
+from support.injection import inject, trigger, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,9 +20,15 @@ if TYPE_CHECKING:
     from support.servers import Server
 
 PLANTS = {
-    "an ack does not look at the token": ("ack", "j.token = ack.token", "true"),
-    "the last attempt is not the last": ("retry_many", "j.attempt >=", "j.attempt >"),
-    "a suspended job can be claimed": ("suspend", "run_at = 'infinity'", "run_at = j.run_at"),
+    "ack ignores the token": wrap(
+        "ack", before="$2 := coalesce((select j.token from job j where j.id = $1), $2);"
+    ),
+    "max_attempts is ignored": wrap(
+        "_dead_letter_jobs", before="if $2 = 'max attempts exceeded' then return 0; end if;"
+    ),
+    "a suspended job can be claimed": trigger(
+        "before update on job", "new.run_at := old.run_at;", when="new.run_at = 'infinity'"
+    ),
 }
 
 
@@ -39,6 +45,6 @@ def test_the_queue_does_as_its_model(stage: Stage) -> None:
 
 @pytest.mark.parametrize("plant", PLANTS)
 def test_a_planted_fault_is_noticed(stage: Stage, plant: str) -> None:
-    patch(stage.conn, *PLANTS[plant])
+    inject(stage.conn, PLANTS[plant])
     with pytest.raises(AssertionError):
         play(stage, seed=1, runs=1000)

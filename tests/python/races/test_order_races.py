@@ -7,7 +7,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.injection import NO_SWEEP, held_up, patch, slow
+from support.injection import (
+    BLOCK,
+    NO_SWEEP,
+    blocked_call,
+    inject,
+    insert_at,
+    redefine,
+    replace_at,
+    wrap,
+)
 from support.servers import wait_until
 from support.sql import scalar
 from support.watermarks import move_the_mark
@@ -44,13 +53,13 @@ def two_in_line(conn: Connection) -> tuple[object, object]:
 
 def test_who_is_let_go_during_a_claim_is_not_overtaken(queue: Connection, connect: Connect) -> None:
     """The claim has read its clock before, so that it does not take him itself."""
-    patch(queue, *slow("_claim_grouped", "  return query\n  with claimed as ("))
+    inject(queue, insert_at("grouped claim update", BLOCK))
     first, second = two_in_line(queue)
     wait_until(lambda: scalar(queue, CLAIM) is None and scalar(queue, PASSED, first), 5)
     scalar(queue, ENQUEUE)
     # Housekeeping may lock the first one until the claim ends.
-    patch(queue, "_maintain_queue", "  perform _advance_watermarks(queue_id);\n", "  return;\n")
-    with held_up(queue, connect(), CLAIM) as claim:
+    inject(queue, redefine("_maintain_queue", "return;"))
+    with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, ACK, first) == "acked"
     assert claim.end() in (None, second)
     assert scalar(queue, CLAIM) in (None, second)
@@ -62,8 +71,7 @@ def test_an_older_job_comes_while_a_claim_is_open(
 ) -> None:
     """It is first in the line now, but the place may be gone."""
     if not locks:
-        lock = "pg_try_advisory_xact_lock(ready.key)"
-        patch(queue, "_scan_candidates", lock, "true")
+        inject(queue, redefine("_group_lock_key", "return ORIGINAL # pg_backend_pid();"))
     producer, claimer = connect(autocommit=False), connect(autocommit=False)
     older = scalar(producer, ENQUEUE)
     newer = scalar(queue, ENQUEUE)
@@ -72,7 +80,7 @@ def test_an_older_job_comes_while_a_claim_is_open(
     assert scalar(queue, CLAIM) == (None if locks else older)
 
 
-AFTER_ITS_LOOK = slow("_claim_grouped", "  if linked then")
+AFTER_ITS_LOOK = wrap("_scan_candidates", after=BLOCK)
 
 
 @pytest.mark.parametrize("reads", [True, False], ids=["as it is", "without another look"])
@@ -81,21 +89,21 @@ def test_a_run_begins_when_its_claim_has_the_locks(
 ) -> None:
     """Not when it was called: its start would count for rate_limit too short a time."""
     if not reads:
-        patch(queue, "_claim_grouped", "  clock := _now();\n", "")
-    patch(queue, *AFTER_ITS_LOOK)
+        inject(queue, replace_at("grouped claim clock", ""))
+    inject(queue, AFTER_ITS_LOOK)
     queue.execute("select pgq_sql.alter_queue('q', rate_limit => 1)")
     scalar(queue, ENQUEUE)
-    with held_up(queue, connect(), "select observed_at from pgq_sql.claim('q', 'w')") as claim:
+    with blocked_call(queue, connect(), "select observed_at from pgq_sql.claim('q', 'w')") as claim:
         locked_at = scalar(queue, "select clock_timestamp()")
     assert (claim.end() > locked_at) is reads  # type: ignore[operator]
 
 
 def test_a_job_that_another_claim_takes_first(queue: Connection, connect: Connect) -> None:
     """It was free when the claim looked for jobs, and is no longer when it takes them."""
-    patch(queue, *AFTER_ITS_LOOK)
+    inject(queue, AFTER_ITS_LOOK)
     first, second = scalar(queue, FREE), scalar(queue, FREE)
     scalar(queue, ENQUEUE)
-    with held_up(queue, connect(), CLAIM) as claim:
+    with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, CLAIM) == first
     assert claim.end() == second
 
@@ -108,8 +116,8 @@ def test_a_job_that_changes_its_group_while_a_claim_judges_it(
     first = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == first
     scalar(queue, f"{keyed})", "other")
-    patch(queue, *slow("_claim_grouped", "  return query\n  with claimed as ("))
-    with held_up(queue, connect(), CLAIM) as claim:
+    inject(queue, insert_at("grouped claim update", BLOCK))
+    with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, f"{keyed}, dedup_mode => 'replace')", "g") == "replaced"
     assert claim.end() is None
     assert scalar(queue, ACK, first) == "acked"
@@ -118,12 +126,12 @@ def test_a_job_that_changes_its_group_while_a_claim_judges_it(
 
 def test_a_job_that_begins_again_counts_once(queue: Connection, connect: Connect) -> None:
     """It is given back, and claimed by a claim that has it among those that run."""
-    patch(queue, *AFTER_ITS_LOOK)
+    inject(queue, AFTER_ITS_LOOK)
     queue.execute("select pgq_sql.alter_queue('q', max_running => 3, group_limit => 2)")
     first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == first
     both = "select count(*) from pgq_sql.claim('q', 'w', 2)"
-    with held_up(queue, connect(), both) as claim:
+    with blocked_call(queue, connect(), both) as claim:
         assert scalar(queue, "select pgq_sql.release(%s, 1)", first) == "released"
     assert claim.end() == 2
     third = scalar(queue, FREE)
@@ -133,14 +141,14 @@ def test_a_job_that_begins_again_counts_once(queue: Connection, connect: Connect
 def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect: Connect) -> None:
     """The sweep has found it, above the mark, and does not take it from who has it."""
     queue.execute(CLOCK.read_bytes())
-    patch(queue, *slow("_expired_leases_past_head", "  return array("))
+    inject(queue, wrap("_expired_leases_past_head", before=BLOCK))
     first, second = scalar(queue, FREE), scalar(queue, FREE)
     holder, sweeper = connect(autocommit=False), connect()
     holder.execute("select pgq_sql.suspend(%s)", [first])
     assert scalar(queue, CLAIM) == second
     sweeper.execute("set test.ahead = '2 hours'")
     recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
-    with held_up(queue, sweeper, recovered) as sweep:
+    with blocked_call(queue, sweeper, recovered) as sweep:
         renewed = "select outcome from pgq_sql.heartbeat(%s, 1, '3 hours')"
         assert scalar(queue, renewed, second) == "extended"
     assert sweep.end() == 0
@@ -148,13 +156,12 @@ def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect:
 
 def test_marks_move_on_while_a_sweep_brings_a_job_back(queue: Connection, connect: Connect) -> None:
     """It comes back where the sweep has announced it, not where its clock was before."""
-    for one in (NO_SWEEP, slow("_sweep_lane", "    perform _register_producer(lane_id);")):
-        patch(queue, *one)
+    inject(queue, NO_SWEEP, wrap("_register_producer", before=BLOCK))
     job = scalar(queue, FREE)
     assert scalar(queue, "select job_id from pgq_sql.claim('q', 'w', 1, '1 ms')") == job
     sweeper, slot = connect(autocommit=False), "select pgq_sql._time_bucket(pgq_sql._now())"
     recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
-    with held_up(queue, sweeper, recovered) as sweep:
+    with blocked_call(queue, sweeper, recovered) as sweep:
         began = scalar(queue, slot)
         wait_until(lambda: scalar(queue, slot) != began)
     assert sweep.end() == 1
@@ -165,11 +172,11 @@ def test_marks_move_on_while_a_sweep_brings_a_job_back(queue: Connection, connec
 
 def test_to_depend_on_a_job_that_ends_meanwhile(queue: Connection, connect: Connect) -> None:
     """It was seen alive, and is gone before it is linked."""
-    patch(queue, *slow("_add_dependencies", "  insert into link "))
+    inject(queue, wrap("_require_live_jobs", after=BLOCK))
     first = scalar(queue, ENQUEUE)
     depend = "select job_id from pgq_sql.enqueue('q', depends_on => array[%s::bigint])"
     assert scalar(queue, CLAIM) == first
-    with held_up(queue, connect(), depend, first) as producer:
+    with blocked_call(queue, connect(), depend, first) as producer:
         assert scalar(queue, ACK, first) == "acked"
     job = producer.end()
     assert scalar(queue, CLAIM) == job
@@ -210,12 +217,12 @@ def test_a_holder_that_goes_on_to_wait_for_its_child_holds_no_place(
     queue: Connection, connect: Connect
 ) -> None:
     """A claim has seen that it has the group's place, and lets nobody wait for it all the same."""
-    patch(queue, *slow("_park_group_backlog", "      update job j\n      set awaited = true"))
+    inject(queue, insert_at("flag slot holders", BLOCK))
     parent = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == parent
     add = "select job_id from pgq_sql.enqueue('q', group_key => 'g', parent_id => %s)"
     child = scalar(queue, add, parent)
-    with held_up(queue, connect(), CLAIM) as claim:
+    with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, ACK, parent) == "acked"
     assert child in (claim.end(), scalar(queue, CLAIM))
 

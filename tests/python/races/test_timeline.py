@@ -8,7 +8,7 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from support.injection import held_up, patch, slow
+from support.injection import BLOCK, blocked_call, inject, redefine, wrap
 from support.servers import wait_until
 from support.sql import Call, scalar
 
@@ -24,7 +24,7 @@ FIRST = 1 << 32
 
 
 def take_over(conn: Connection) -> None:
-    patch(conn, "_wal_timeline", "- 1::bigint", "")
+    inject(conn, redefine("_wal_timeline", "return ORIGINAL + 1;"))
 
 
 def make(conn: Connection, group: str | None = None) -> int:
@@ -88,10 +88,10 @@ def test_others_wait_while_ids_are_moved_on(conn: Connection, connect: Connect) 
     conn.execute("select pgq_sql.create_queue('q')")
     make(conn)
     take_over(conn)
-    patch(conn, *slow("_start_epoch", "  perform setval(ids, "))
+    inject(conn, wrap("_start_epoch", before=BLOCK))
     second = connect()
     asleep = "select wait_event = 'PgSleep' from pg_stat_activity where pid = %s"
-    with held_up(conn, connect(), MADE) as first:
+    with blocked_call(conn, connect(), MADE) as first:
         other = Call(second, MADE)
         wait_until(lambda: scalar(conn, asleep, second.info.backend_pid))
     assert {first.end(), other.end()} == {STEP + 3, STEP + 4}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.injection import NO_SWEEP, patch
+from support.injection import NO_SWEEP, inject, insert_at, redefine, replace_at
 from support.watermarks import QUEUE, claim, enqueue, let_slots_end, move_the_mark
 
 if TYPE_CHECKING:
@@ -92,20 +92,17 @@ def claim_with_an_old_snapshot(connect: Connect) -> bool:
     return job in claim(other, 1000)
 
 
-SLOW_LOCK = (
-    "enqueue",
-    "and pg_try_advisory_xact_lock_shared(",
+SLOW_LOCK = insert_at(
+    "enqueue lock",
     "and case when current_setting('test.slow', true) = 'once'"
-    " then (pg_sleep(1.2), set_config('test.slow', '', false)) is not null else true end"
-    " and pg_try_advisory_xact_lock_shared(",
+    " then (pg_sleep(1.2), set_config('test.slow', '', false)) is not null else true end",
 )
-SLOW_LOCK_WITH_OPTIONS = (
-    "_register_producer",
-    "    perform\n",
-    "    if current_setting('test.slow', true) = 'once' then\n"
-    "      perform set_config('test.slow', '', false), pg_sleep(1.2);\n    end if;\n    perform\n",
+SLOW_LOCK_WITH_OPTIONS = insert_at(
+    "producer lock",
+    "perform set_config('test.slow', '', false), pg_sleep(1.2)"
+    " where current_setting('test.slow', true) = 'once';",
 )
-SCENARIOS: dict[Scenario, list[tuple[str, str, str]]] = {
+SCENARIOS = {
     producer_still_open: [],
     producer_after_a_rolled_back_savepoint: [],
     producer_slow_to_lock: [SLOW_LOCK],
@@ -114,46 +111,29 @@ SCENARIOS: dict[Scenario, list[tuple[str, str, str]]] = {
     claim_with_an_old_snapshot: [],
 }
 
-FAULTS: dict[str, tuple[Scenario, tuple[str, str, str]]] = {
+FAULTS = {
     "open producers are ignored": (
         producer_still_open,
-        ("_producer_horizon", "return greatest(since, slot);", "return greatest(since, over);"),
+        redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));"),
     ),
-    "the bound is the newest finished transaction": (
-        producer_still_open,
-        (
-            "_producer_horizon",
-            "return greatest(since, slot);",
-            "return case when txid_snapshot_xmax(txid_current_snapshot()) > 0 then over end;",
-        ),
+    "enqueue skips the bucket check": (
+        producer_slow_to_lock,
+        replace_at("enqueue bucket check", ""),
     ),
     "the clock is read before the lock": (
-        producer_slow_to_lock,
-        ("enqueue", "where _time_bucket(s.clock) = _time_bucket(current_timestamp)", ""),
-    ),
-    "the clock is not read again under the lock": (
         producer_with_options_slow_to_lock,
-        (
+        redefine(
             "_register_producer",
-            "    clock := _now();\n    exit when _time_bucket(clock) = slot;",
-            "    exit;",
+            "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
         ),
     ),
-    "the mark is taken from jobs that can be locked": (
+    "the watermark skips locked jobs": (
         claim_rolled_back,
-        (
-            "_advance_watermarks",
-            "    order by j.run_at, j.id\n    limit 1;",
-            "    order by j.run_at, j.id\n    limit 1\n    for update skip locked;",
-        ),
+        insert_at("watermark limit", "for update skip locked"),
     ),
-    "old snapshots write marks": (
+    "old snapshots write watermarks": (
         claim_with_an_old_snapshot,
-        (
-            "_maintain_queue",
-            "current_setting('transaction_isolation') <> 'read committed'",
-            "false",
-        ),
+        replace_at("maintenance isolation check", "if false"),
     ),
 }
 
@@ -162,14 +142,14 @@ FAULTS: dict[str, tuple[Scenario, tuple[str, str, str]]] = {
 def queue(conn: Connection) -> Connection:
     """A queue whose claims do not sweep."""
     conn.execute("select pgq_sql.create_queue(%s, visibility_timeout => '10 min')", [QUEUE])
-    patch(conn, *NO_SWEEP)
+    inject(conn, NO_SWEEP)
     return conn
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.__name__)
 def test_the_job_is_claimed(queue: Connection, connect: Connect, scenario: Scenario) -> None:
     for one in SCENARIOS[scenario]:
-        patch(queue, *one)
+        inject(queue, one)
 
     assert scenario(connect)
 
@@ -178,6 +158,6 @@ def test_the_job_is_claimed(queue: Connection, connect: Connect, scenario: Scena
 def test_with_the_fault_it_is_not(queue: Connection, connect: Connect, fault: str) -> None:
     scenario, planted = FAULTS[fault]
     for one in [*SCENARIOS[scenario], planted]:
-        patch(queue, *one)
+        inject(queue, one)
 
     assert not scenario(connect)

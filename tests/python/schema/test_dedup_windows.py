@@ -8,7 +8,7 @@ import pytest
 
 from harness.races.interleaving import CLOCK
 from support.fixtures import dbname_of
-from support.injection import patch
+from support.injection import inject, replace_at
 from support.plans import Watched
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def test_a_key_in_steady_use(held: Connection, server: Server, connect: Connect)
 def test_from_the_other_end_it_would_be_walked(
     held: Connection, server: Server, connect: Connect
 ) -> None:
-    patch(held, "_reserve_key", "order by d.key desc limit 1", "order by d.key limit 1")
+    inject(held, replace_at("dedup key order", "order by d.key limit 1;"))
     held.execute(USE.encode())
     session = watched(held, server, connect)
 

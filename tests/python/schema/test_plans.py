@@ -13,7 +13,7 @@ import pytest
 from psycopg.types.json import Jsonb
 
 from support.fixtures import dbname_of
-from support.injection import patch
+from support.injection import inject, redefine
 from support.plans import NOTHING, Plan, Watched
 
 if TYPE_CHECKING:
@@ -480,16 +480,12 @@ def test_without_the_pins_it_would(
 def test_an_ack_that_joins_its_arrays_would(
     quiet: Connection, server: Server, connect: Connect
 ) -> None:
-    patch(
-        quiet,
-        "ack_many",
-        "where j.id = any (ids)\n      and fences[width_bucket(j.id, ids)] = j.token\n",
-        "using unnest(ids, fences) u (id, token) where j.id = u.id and j.token = u.token\n",
-    )
-    for setting in ("plan_cache_mode", "enable_seqscan", "enable_bitmapscan"):
-        quiet.execute(
-            f"alter function pgq_sql.ack_many(bigint[], bigint[], jsonb[]) reset {setting}".encode()
-        )
+    body = """
+        delete from job j using unnest($1, $2) u (id, token)
+        where j.id = u.id and j.token = u.token;
+        return query select n, id, 'acked' from unnest($1) with ordinality u (id, n);
+    """
+    inject(quiet, redefine("ack_many", body))
 
     old, _ = prepared(quiet, server, connect, "loaded with statistics of an empty table")
 
