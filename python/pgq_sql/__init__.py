@@ -1,4 +1,4 @@
-"""A job queue in PostgreSQL: the binding for Python."""
+"""Python client and worker for pgq_sql, a job queue in PostgreSQL."""
 
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from .client import AsyncClient, Client

@@ -10,7 +10,7 @@ import psycopg
 
 
 class PgqError(Exception):
-    """What the queue refuses. Faults of the database itself stay psycopg's exceptions."""
+    """Base class of the queue's errors. Other database errors remain driver exceptions."""
 
     code = ""
 
@@ -26,38 +26,38 @@ class PgqError(Exception):
         self.sqlstate = sqlstate or self.code
         self.detail = detail
         self.hint = hint
-        # Tracebacks print notes; str() stays the one line.
+        # Notes appear in tracebacks, while str() remains a single line.
         for label, text in (("detail", detail), ("hint", hint)):
             if text:
                 self.add_note(f"{label}: {text}")
 
 
 class QueueNotFound(PgqError):
-    """There is no queue of that name."""
+    """The queue does not exist."""
 
     code = "JQ001"
 
 
 class LeaseLost(PgqError):
-    """Another claim holds the job, or the lease ran out."""
+    """The lease has expired, or the job has been claimed again."""
 
     code = "JQ002"
 
 
 class JobNotFound(PgqError):
-    """There is no such job."""
+    """The job does not exist."""
 
     code = "JQ003"
 
 
 class InvalidState(PgqError):
-    """That is not possible in the state that the job or the queue is in."""
+    """The current state of the job or queue does not allow the operation."""
 
     code = "JQ004"
 
 
 class UnknownOption(PgqError):
-    """`options` has a key that this schema doesn't know."""
+    """`options` contains a key that the installed schema does not support."""
 
     code = "JQ005"
 
@@ -69,23 +69,23 @@ class VersionMismatch(PgqError):
 
 
 class PayloadTooLarge(PgqError):
-    """Payload, headers or result exceed the queue's `max_payload`, or progress its 65536 bytes."""
+    """A payload, headers or a result exceed `max_payload`, or progress exceeds 65536 bytes."""
 
     code = "JQ007"
 
 
 class InvalidArgument(PgqError, ValueError):
-    """A value that is out of its range or has the wrong form."""
+    """An argument is out of range or malformed."""
 
     code = "22023"
 
 
 class InvalidJson(InvalidArgument):
-    """A value that JSON, or PostgreSQL's jsonb, cannot hold unchanged."""
+    """A value cannot be stored as jsonb without being changed."""
 
 
 class NotAllowed(PgqError):
-    """The role lacks the capability; `grant_access` gives it."""
+    """The role lacks a required capability. Use `grant_access` to grant it."""
 
     code = "42501"
 
@@ -110,7 +110,7 @@ _BY_SQLSTATE = {
         NotAllowed,
     )
 }
-# Only our own functions are called by name: if one is missing, the schema is.
+# The client calls only the queue's functions, so an undefined function implies a missing schema.
 _BY_SQLSTATE |= dict.fromkeys(("3F000", "42883"), VersionMismatch)
 
 MIGRATE = "Check the name of the schema, or run `pgq migrate` (--schema NAME)."
@@ -121,27 +121,24 @@ _ADDED_IN = {"min_client_version": "0002", "raise_epoch": "0002"}
 
 @contextmanager
 def translated() -> Iterator[None]:
-    """Turn the database errors that are the queue's own into this module's exceptions."""
+    """Re-raise the queue's database errors as subclasses of `PgqError`."""
     try:
         yield
     except psycopg.Error as error:
-        known = from_database(error)
-        if known is None:
+        converted = from_database(error)
+        if converted is None:
             raise
-        raise known from error
+        raise converted from error
 
 
 def from_database(error: BaseException) -> PgqError | None:
-    """The exception for an error of any driver, or what a library made of it.
-
-    None if it isn't the queue's own.
-    """
+    """Convert a driver, SQLAlchemy or Django error. Return None if it is not a queue error."""
     if isinstance(error, PgqError):
         return None
-    error = _of_the_driver(error)
-    sqlstate, message, detail, hint = _told(error)
+    error = _unwrap(error)
+    sqlstate, message, detail, hint = _error_fields(error)
     if sqlstate is None:
-        # psycopg refused a value before it sent anything, such as a NUL in a text.
+        # psycopg rejected a value before sending it, such as a string that contains NUL.
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
     if sqlstate == "42883" and (missing := _missing_feature(message or "")):
         return missing
@@ -172,8 +169,8 @@ def _missing_feature(message: str) -> VersionMismatch | None:
     return None
 
 
-def _of_the_driver(error: BaseException) -> BaseException:
-    """What a driver raised: SQLAlchemy and Django wrap it, SQLAlchemy asyncpg's even twice."""
+def _unwrap(error: BaseException) -> BaseException:
+    """Return the driver's exception, which SQLAlchemy and Django wrap once or twice."""
     while not isinstance(error, psycopg.Error):
         inner = getattr(error, "orig", None) or error.__cause__
         if inner is None:
@@ -182,8 +179,8 @@ def _of_the_driver(error: BaseException) -> BaseException:
     return error
 
 
-def _told(error: Any) -> Iterable[str | None]:
-    """What the server said: SQLSTATE, message, detail and hint."""
+def _error_fields(error: Any) -> Iterable[str | None]:
+    """Return the SQLSTATE, message, detail and hint of a driver's exception."""
     if hasattr(error, "diag"):  # psycopg, psycopg2
         diag = error.diag
         sqlstate = getattr(error, "sqlstate", diag.sqlstate)

@@ -1,4 +1,4 @@
-"""What the functions answer. The fields are the columns, in their order."""
+"""Result rows of the SQL functions. The fields match the result columns, in order."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .words import Ended, Extended, Made, Severity, State
 
 @dataclass(frozen=True, slots=True)
 class Enqueued:
-    """The answer of `enqueue`."""
+    """The result of `enqueue`."""
 
     job_id: int
     outcome: Made
@@ -19,7 +19,7 @@ class Enqueued:
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """A claimed job. It is ours until `lease_until`; settle it with `job_id` and `token`."""
+    """A claimed job, leased until `lease_until`. Settle it with `job_id` and `token`."""
 
     job_id: int
     token: int
@@ -34,16 +34,16 @@ class Job:
     enqueued_at: datetime
     lease_until: datetime
     observed_at: datetime
-    """The database's clock at the claim: measure the lease from here, not from your own clock."""
+    """The database time of the claim. Measure the lease from this, not from the local clock."""
     last_error: str | None
     parent_id: int | None
     children: int | None
-    """How many children it has had, if all have ended: see `child_results`. Else None."""
+    """The number of children if all have finished (see `child_results`), otherwise None."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """One item of a `_many` call; `ordinal` is its place in the input, from 1."""
+    """The result for one job of a batch call. `ordinal` is its input position, starting at 1."""
 
     ordinal: int
     job_id: int
@@ -52,7 +52,7 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Heartbeat:
-    """The answer of `heartbeat`; `lease_until` is None unless the outcome is 'extended'."""
+    """The result of `heartbeat`. `lease_until` is None unless the outcome is 'extended'."""
 
     outcome: Extended
     lease_until: datetime | None
@@ -61,7 +61,7 @@ class Heartbeat:
 
 @dataclass(frozen=True, slots=True)
 class Extension:
-    """One item of `heartbeat_many`."""
+    """The result of `heartbeat_many` for one job."""
 
     ordinal: int
     job_id: int
@@ -72,7 +72,7 @@ class Extension:
 
 @dataclass(frozen=True, slots=True)
 class Swept:
-    """One kind of work that `sweep` did, and how much of it."""
+    """A maintenance task of `sweep` and the number of items that it processed."""
 
     task: str
     count: int
@@ -80,7 +80,7 @@ class Swept:
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """A dead letter that `redrive_queue` replayed; `job_id` is the new job, None in a dry run."""
+    """A dead letter replayed by `redrive_queue`. `job_id` is the new job, or None in a dry run."""
 
     ordinal: int
     letter_id: int
@@ -90,7 +90,7 @@ class Letter:
 
 @dataclass(frozen=True, slots=True)
 class TreeJob:
-    """A job of `enqueue_tree`; `ordinal` counts from 1, each after its parent."""
+    """A job of `enqueue_tree`. `ordinal` starts at 1, and parents precede their children."""
 
     ordinal: int
     job_id: int
@@ -100,7 +100,7 @@ class TreeJob:
 
 @dataclass(frozen=True, slots=True)
 class Child:
-    """What has become of a job's child: its result, or the error it died of."""
+    """The outcome of a child job, with its result or its last error."""
 
     child_id: int
     outcome: Ended | None
@@ -110,7 +110,7 @@ class Child:
 
 @dataclass(frozen=True, slots=True)
 class ChildCount:
-    """How many children a job has; suspended ones are unfinished too."""
+    """The numbers of a job's children. `unfinished` includes `suspended`."""
 
     job_id: int
     total: int
@@ -121,7 +121,7 @@ class ChildCount:
 
 @dataclass(frozen=True, slots=True)
 class BlockedGroup:
-    """A dead job that its group waits for."""
+    """A dead job that blocks its group."""
 
     queue: str
     group_key: str
@@ -132,7 +132,7 @@ class BlockedGroup:
 
 @dataclass(frozen=True, slots=True)
 class JobState:
-    """A job as it stands: live, dead or done. What only some have is None for the others."""
+    """A snapshot of a live, dead or done job. Fields that do not apply to its state are None."""
 
     job_id: int
     queue: str
@@ -157,20 +157,20 @@ class JobState:
     group_key: str | None
     parent_id: int | None
     waits_for: int | None
-    """The job that it waits for now."""
+    """The id of the job that this job is currently waiting for."""
     redrives: int
     headers: dict[str, Any] | None
     payload: Any
     progress: Any
     result: Any
     reason: str | None
-    """Why it is dead."""
+    """The reason why the job was dead-lettered."""
     ended_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
 class JobCount:
-    """How many jobs of a queue are in a state."""
+    """The number of jobs in one queue and state."""
 
     queue: str
     state: State
@@ -179,19 +179,19 @@ class JobCount:
 
 @dataclass(frozen=True, slots=True)
 class QueueState:
-    """The state of a queue. Unless `exact`, some figure is a lower limit."""
+    """Statistics of a queue. If `exact` is false, at least one count is a lower bound."""
 
     queue: str
     paused: bool
     ready: int
     scheduled: int
     waiting: int
-    """For their turn in a group, or for other jobs."""
+    """Jobs that are waiting for a group slot or for other jobs."""
     suspended: int
     running: int
     dead: int
     oldest_ready: timedelta | None
-    """For how long the first ready job has been due."""
+    """How long the oldest ready job has been due."""
     done_last_minute: int | None
     """None if the queue keeps no history."""
     dead_last_minute: int
@@ -200,7 +200,7 @@ class QueueState:
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """A queue that listens to a topic, and a pattern of its that the topic matches."""
+    """A subscription that matches a topic."""
 
     queue: str
     pattern: str
@@ -208,7 +208,7 @@ class Route:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something that `doctor` found: how bad, what, where, and what to do."""
+    """A problem reported by `doctor`, with a hint on how to fix it."""
 
     severity: Severity
     finding: str

@@ -1,4 +1,4 @@
-"""Trees of jobs, as `enqueue_tree` takes them."""
+"""The input format of `enqueue_tree`."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from .words import Backoff, DedupMode, OnDead
 
 
 class Tree(TypedDict, total=False):
-    """A job with its children: what `enqueue` takes, by the same names.
+    """A job and its children. The other keys are named after the arguments of `enqueue`.
 
-    A child without `queue` goes into its parent's.
+    A child without `queue` uses its parent's queue.
     """
 
     queue: str
@@ -36,22 +36,22 @@ class Tree(TypedDict, total=False):
     dedup_for: timedelta
     dedup_max_wait: timedelta
     parent_id: int
-    """Of the root alone: the job that the whole tree is a child of."""
+    """An existing job to attach the tree to. Allowed only on the root."""
     depends_on: Sequence[int]
     on_dead: OnDead
     headers: Mapping[str, object]
 
 
 def plain(tree: Mapping[str, object]) -> dict[str, object]:
-    """The tree as JSON can hold it; payloads and headers stay as they are."""
+    """Convert the tree's options to JSON values. Payloads and headers are left unchanged."""
     return {
-        name: value if name in {"payload", "headers"} else _plain(name, value)
+        name: value if name in {"payload", "headers"} else _option_to_json(name, value)
         for name, value in tree.items()
         if value is not None or name == "payload"
     }
 
 
-def _plain(name: str, value: object) -> object:
+def _option_to_json(name: str, value: object) -> object:
     match value:
         case timedelta():
             return f"{value // timedelta(microseconds=1)} microseconds"

@@ -1,10 +1,10 @@
-"""The words that functions take and answer."""
+"""Literal types for string arguments and outcomes."""
 
 from __future__ import annotations
 
 from typing import Literal, TypeAlias
 
-# Taken.
+# Arguments.
 Backoff: TypeAlias = Literal["fixed", "linear", "exponential"]
 Capability: TypeAlias = Literal["producer", "worker", "observer", "admin"]
 DeadGroup: TypeAlias = Literal["skip", "block"]
@@ -17,20 +17,20 @@ State: TypeAlias = Literal[
     "ready", "scheduled", "waiting", "suspended", "running", "dead", "done", "cancelled"
 ]
 
-# Answered to who makes jobs.
+# Outcomes of enqueueing.
 Made: TypeAlias = Literal["inserted", "existing", "replaced"]
 
-# What has become of a child; None while it lives.
+# Outcomes of a finished child job.
 Ended: TypeAlias = Literal["acked", "dead", "cancelled"]
 
-# Answered to who has a lease.
+# Outcomes of settling a job or extending its lease.
 Acked: TypeAlias = Literal["acked", "lost", "gone"]
 Dead: TypeAlias = Literal["dead", "lost", "gone"]
 Extended: TypeAlias = Literal["extended", "lost", "gone"]
 Released: TypeAlias = Literal["released", "lost", "gone"]
 Retried: TypeAlias = Literal["retried", "dead", "lost", "gone"]
 
-# Answered to who controls a job.
+# Outcomes of the job control functions.
 Cancelled: TypeAlias = Literal["cancelled", "has children", "gone"]
 Promoted: TypeAlias = Literal["promoted", "ready", "waiting", "running", "suspended", "gone"]
 Reprioritized: TypeAlias = Literal[
@@ -39,5 +39,5 @@ Reprioritized: TypeAlias = Literal[
 Resumed: TypeAlias = Literal["resumed", "ready", "scheduled", "waiting", "running", "gone"]
 Suspended: TypeAlias = Literal["suspended", "running", "gone"]
 
-# Answered to who looks.
+# Severity of a finding of `doctor`.
 Severity: TypeAlias = Literal["error", "warning", "info"]

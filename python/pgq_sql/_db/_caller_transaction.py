@@ -1,4 +1,4 @@
-"""Whose transaction a call joins."""
+"""Resolves the `conn=` argument, which runs a call in the caller's transaction."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session, scoped_session
 
 
-# Protocols, because where a package is missing, or has no types, its classes match anything.
+# These are protocols because type checkers treat a class of a missing or untyped package as Any.
 
 
 class DjangoConnection(Protocol):
@@ -30,7 +30,7 @@ class DjangoConnection(Protocol):
 
 
 class Psycopg2Connection(Protocol):
-    """What `psycopg2.connect` answers."""
+    """A connection returned by `psycopg2.connect`."""
 
     @property
     def async_(self) -> int: ...
@@ -39,7 +39,7 @@ class Psycopg2Connection(Protocol):
 
 
 class AsyncpgConnection(Protocol):
-    """What `asyncpg.connect` answers, or a pool's `acquire`."""
+    """A connection returned by `asyncpg.connect` or by a pool's `acquire`."""
 
     def is_in_transaction(self) -> bool: ...
 
@@ -47,44 +47,44 @@ class AsyncpgConnection(Protocol):
 _SQLAlchemy: TypeAlias = "SAConnection | Session | scoped_session[Any]"
 _Others: TypeAlias = "DjangoConnection | Psycopg2Connection"
 Joinable: TypeAlias = "psycopg.Connection[Any] | psycopg.Cursor[Any] | _SQLAlchemy | _Others"
-"""What `conn=` takes: the call joins its transaction and never ends it."""
+"""The types that `Client` accepts as `conn=`. A call never commits or rolls back."""
 _AsyncSQLAlchemy: TypeAlias = "SAAsyncConnection | AsyncSession | async_scoped_session[Any]"
 _AsyncPsycopg: TypeAlias = "psycopg.AsyncConnection[Any] | psycopg.AsyncCursor[Any]"
 AsyncJoinable: TypeAlias = "_AsyncPsycopg | _AsyncSQLAlchemy | AsyncpgConnection"
-"""What `conn=` takes: the call joins its transaction and never ends it."""
+"""The types that `AsyncClient` accepts as `conn=`. A call never commits or rolls back."""
 
 
 def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
-    """The psycopg connection behind what was given as `conn`, or else how to call through it."""
+    """Return the psycopg connection of `conn`, or a fetch function for another library."""
     if isinstance(conn, psycopg.Connection):
         return conn
     if isinstance(conn, psycopg.Cursor):
         return conn.connection
-    found = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
-    if found is None:
+    fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
+    if fetch is None:
         raise TypeError(
             "conn must be a psycopg Connection or Cursor, a SQLAlchemy Connection or Session,"
-            f" Django's connection or psycopg2's, not {_named(conn)}"
+            f" or a Django or psycopg2 connection, not {_type_name(conn)}"
         )
-    return found
+    return fetch
 
 
 def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFetch:
-    """The psycopg connection behind what was given as `conn`, or else how to call through it."""
+    """Return the psycopg connection of `conn`, or a fetch function for another library."""
     if isinstance(conn, psycopg.AsyncConnection):
         return conn
     if isinstance(conn, psycopg.AsyncCursor):
         return conn.connection
-    found = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)
-    if found is None:
+    fetch = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)
+    if fetch is None:
         raise TypeError(
             "conn must be a psycopg AsyncConnection or AsyncCursor, a SQLAlchemy AsyncConnection"
-            f" or AsyncSession, or asyncpg's connection, not {_named(conn)}"
+            f" or AsyncSession, or an asyncpg connection, not {_type_name(conn)}"
         )
-    return found
+    return fetch
 
 
-# What has not been imported cannot have made the connection: so these import nothing new.
+# A library that is not yet imported cannot have created the connection, so these functions skip it.
 
 
 def _from_sqlalchemy(conn: object) -> Fetch | None:
@@ -113,9 +113,9 @@ def _from_django(conn: Any) -> Fetch | None:
         from django.utils.connection import ConnectionProxy
 
         if isinstance(conn, BaseDatabaseWrapper | ConnectionProxy):
-            # A proxy leads anywhere: Django's caches have them too.
+            # Django also uses ConnectionProxy for caches, which have no vendor.
             if (vendor := getattr(conn, "vendor", "no database")) != "postgresql":
-                raise TypeError(f"conn must be on PostgreSQL, not {vendor}")
+                raise TypeError(f"conn must be connected to PostgreSQL, not {vendor}")
             return _drivers.through_cursor(conn.cursor)
     return None
 
@@ -125,7 +125,7 @@ def _from_psycopg2(conn: object) -> Fetch | None:
         from psycopg2.extensions import connection, cursor
 
         if isinstance(conn, connection) and not conn.async_:
-            # Not what the caller's settings may have made of it, such as one that answers dicts.
+            # Override the connection's cursor factory, which might return rows as dicts.
             return _drivers.through_cursor(lambda: conn.cursor(cursor_factory=cursor))
     return None
 
@@ -134,11 +134,11 @@ def _from_asyncpg(conn: object) -> AsyncFetch | None:
     if "asyncpg" in sys.modules:
         from asyncpg import Connection
 
-        # True for the proxy that a pool lends, too.
+        # This also matches the proxy that a pool returns.
         if isinstance(conn, Connection):
             return _drivers.through_asyncpg(conn)
     return None
 
 
-def _named(conn: object) -> str:
+def _type_name(conn: object) -> str:
     return f"{type(conn).__module__}.{type(conn).__qualname__}"

@@ -1,4 +1,4 @@
-"""Where connections lead, and whether one still does."""
+"""Connection strings, and checks of connections and pools."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ AnyConnection: TypeAlias = "psycopg.Connection[Any] | psycopg.AsyncConnection[An
 Pool: TypeAlias = "ConnectionPool[Any]"
 AsyncPool: TypeAlias = "AsyncConnectionPool[Any]"
 
-# A network that swallows packets must not hold a worker for the quarter of an hour that TCP
-# would wait. What the connection string or the environment says goes first.
+# With the system's TCP defaults, a network that drops packets blocks a call for about 15 minutes.
+# The connection string and PGCONNECT_TIMEOUT override these values.
 DEFAULTS: dict[str, str | int] = {
     "connect_timeout": 10,
     "keepalives_idle": 15,
     "keepalives_interval": 5,
     "keepalives_count": 3,
     "tcp_user_timeout": 15_000,
-    # What the texts are that go either way, whatever the role's or the server's default.
+    # Exchange text as UTF-8, regardless of the role's or the server's default.
     "client_encoding": "utf8",
 }
 
 
 def complete(conninfo: str | None) -> str:
-    """The connection string to use: the one given, PGQ_DSN or libpq's variables."""
+    """Add `DEFAULTS` to a connection string. None selects PGQ_DSN or libpq's variables."""
     text = os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo
-    # SQLAlchemy's URLs name a driver; people paste what they have.
+    # Accept SQLAlchemy URLs by removing the driver name.
     text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
     given = conninfo_to_dict(text)
     missing = {name: value for name, value in DEFAULTS.items() if name not in given}
@@ -46,56 +46,58 @@ def complete(conninfo: str | None) -> str:
 
 
 def lives(conn: AnyConnection) -> bool:
-    """Whether an idle connection is worth a try; costs no round trip."""
+    """Return whether an idle connection appears to be open, without a round trip."""
     if conn.pgconn.status != ConnStatus.OK:
         return False
-    return not _has_news(conn.pgconn.socket) or not _bids_farewell(conn)
+    return not _is_readable(conn.pgconn.socket) or not _closed_by_server(conn)
 
 
-def _has_news(descriptor: int) -> bool:
+def _is_readable(descriptor: int) -> bool:
     if not hasattr(select, "poll"):
-        return True  # perhaps
-    news = select.poll()
-    news.register(descriptor, select.POLLIN)
-    return bool(news.poll(0))
+        return True  # unknown, so the caller must try to read
+    poller = select.poll()
+    poller.register(descriptor, select.POLLIN)
+    return bool(poller.poll(0))
 
 
-def _bids_farewell(conn: AnyConnection) -> bool:
-    """Read what the server said unasked: that it closes the connection, or nothing of weight."""
+def _closed_by_server(conn: AnyConnection) -> bool:
+    """Read pending input and return whether the server is closing the connection."""
     severities: list[str | None] = []
 
-    def note(said: psycopg.errors.Diagnostic) -> None:
-        severities.append(said.severity_nonlocalized)
+    def on_notice(notice: psycopg.errors.Diagnostic) -> None:
+        severities.append(notice.severity_nonlocalized)
 
-    conn.add_notice_handler(note)
+    conn.add_notice_handler(on_notice)
     try:
-        # Twice: the first reads the farewell, the second sees the end, if it is there yet.
+        # The first read receives the FATAL message. The second detects EOF, if it has arrived.
         for _ in range(2):
             conn.pgconn.consume_input()
-            conn.pgconn.is_busy()  # libpq takes what comes unasked for a notice
+            conn.pgconn.is_busy()  # parses the input; libpq reports an idle error as a notice
     except psycopg.OperationalError:
         return True
     finally:
-        conn.remove_notice_handler(note)
+        conn.remove_notice_handler(on_notice)
     return conn.pgconn.status != ConnStatus.OK or "FATAL" in severities
 
 
-def of_pool(pool: Pool | AsyncPool) -> str:
-    """The connection string that a pool connects with; computed anew if the pool does so."""
-    text, options = (one() if callable(one) else one for one in (pool.conninfo, pool.kwargs))
+def pool_conninfo(pool: Pool | AsyncPool) -> str:
+    """Return a pool's connection string, evaluating any callables that provide it."""
+    text, options = (item() if callable(item) else item for item in (pool.conninfo, pool.kwargs))
     if not isinstance(text, str) or not isinstance(options, dict | None):
-        # Coroutines compute them.
-        raise TypeError("the pool does not tell its connection string: give it to the client")
+        # The pool gets its settings from coroutines, which cannot be awaited here.
+        raise TypeError(
+            "cannot read the pool's connection string; pass a connection string to the client"
+        )
     known = {option.keyword.decode() for option in psycopg.pq.Conninfo.get_defaults()}
     return make_conninfo(text, **{k: v for k, v in (options or {}).items() if k in known})
 
 
 def check_pool(pool: object, kind: str) -> None:
-    """Refuse what is no pool of that kind, before it is used in the wrong way."""
-    waits = inspect.iscoroutinefunction(getattr(pool, "close", None))
-    if not hasattr(pool, "connection") or waits != kind.startswith("Async"):
-        found = type(pool)
+    """Raise TypeError unless `pool` behaves like the psycopg_pool class named `kind`."""
+    is_async = inspect.iscoroutinefunction(getattr(pool, "close", None))
+    if not hasattr(pool, "connection") or is_async != kind.startswith("Async"):
+        actual = type(pool)
         raise TypeError(
-            f"a connection string or a {kind} is needed,"
-            f" not {found.__module__}.{found.__qualname__}"
+            f"conninfo must be a connection string or psycopg_pool.{kind},"
+            f" not {actual.__module__}.{actual.__qualname__}"
         )

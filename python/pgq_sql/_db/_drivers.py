@@ -1,4 +1,4 @@
-"""Calls through what is no connection of psycopg's: SQLAlchemy, Django, psycopg2, asyncpg.
+"""Runs statements through SQLAlchemy, Django, psycopg2 and asyncpg.
 
 The statements come from `_records`, so all drivers accept and return the same values, whatever
 adapters are registered with them. Every call uses the library's transaction, logs and exceptions.
@@ -14,19 +14,19 @@ from typing import Any, TypeAlias
 from ._records import ARGUMENT_OR_PERCENT, Texts
 
 Fetch: TypeAlias = Callable[[str, Texts], Sequence[Any]]
-"""Runs a statement of psycopg's style, and returns its rows."""
+"""Runs a statement that has psycopg placeholders and returns its rows."""
 AsyncFetch: TypeAlias = Callable[[str, Texts], Awaitable[Sequence[Any]]]
 
-# How the styles that PEP 249 and SQLAlchemy name write an argument, and a percent sign.
+# The placeholder and the literal percent sign of each PEP 249 or SQLAlchemy parameter style.
 _STYLES = {
-    "format": ("%s", "%"),  # pg8000's, which knows that it isn't one in a quoted name
+    "format": ("%s", "%"),  # pg8000 does not interpret % in a quoted identifier
     "numeric_dollar": ("${number}", "%"),
     "pyformat": ("%({name})s", "%%"),
 }
 
 
 def through_cursor(cursor: Callable[[], Any]) -> Fetch:
-    """Through psycopg2, or Django on any driver."""
+    """Return a fetch function for psycopg2, or for Django with any driver."""
 
     def fetch(text: str, values: Texts) -> Sequence[Any]:
         with cursor() as opened:
@@ -38,7 +38,7 @@ def through_cursor(cursor: Callable[[], Any]) -> Fetch:
 
 
 def through_sqlalchemy(conn: Any) -> Fetch:
-    """Through a SQLAlchemy Connection or Session, on any driver."""
+    """Return a fetch function for a SQLAlchemy Connection or Session."""
 
     def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = conn.connection() if _is_session(conn) else conn
@@ -50,7 +50,7 @@ def through_sqlalchemy(conn: Any) -> Fetch:
 
 
 def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
-    """Through a SQLAlchemy AsyncConnection or AsyncSession, on any driver."""
+    """Return a fetch function for a SQLAlchemy AsyncConnection or AsyncSession."""
 
     async def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = await conn.connection() if _is_session(conn) else conn
@@ -62,7 +62,7 @@ def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
 
 
 def through_asyncpg(conn: Any) -> AsyncFetch:
-    """Through asyncpg."""
+    """Return a fetch function for an asyncpg connection."""
 
     async def fetch(text: str, values: Texts) -> Sequence[Any]:
         statement, arguments = _in_style("numeric_dollar", text, values)
@@ -73,16 +73,16 @@ def through_asyncpg(conn: Any) -> AsyncFetch:
 
 
 def _is_session(conn: object) -> bool:
-    # Both kinds have `connection`, and mean different things by it.
+    # Session and Connection both have a `connection` attribute, with different meanings.
     return hasattr(conn, "get_bind")
 
 
 def _style(dialect: Any) -> str:
     if dialect.name != "postgresql":
-        raise TypeError(f"conn must be on PostgreSQL, not {dialect.name}")
+        raise TypeError(f"conn must be connected to PostgreSQL, not {dialect.name}")
     style: str = dialect.paramstyle
     if style not in _STYLES:
-        raise TypeError(f"conn has the paramstyle {style}, which is none of {', '.join(_STYLES)}")
+        raise TypeError(f"the paramstyle of conn must be one of {', '.join(_STYLES)}, not {style}")
     return style
 
 
@@ -94,13 +94,13 @@ def _in_style(style: str, text: str, values: Texts) -> tuple[str, Any]:
 @lru_cache(maxsize=1024)
 def _rewritten(style: str, text: str) -> tuple[str, list[str]]:
     """Return the statement in another parameter style, and the names of its arguments."""
-    mark, percent = _STYLES[style]
+    placeholder, percent = _STYLES[style]
     names: list[str] = []
 
-    def rewrite(found: re.Match[str]) -> str:
-        if found[0] == "%%":
+    def rewrite(match: re.Match[str]) -> str:
+        if match[0] == "%%":
             return percent
-        names.append(found[1])
-        return mark.format(name=found[1], number=len(names))
+        names.append(match[1])
+        return placeholder.format(name=match[1], number=len(names))
 
     return ARGUMENT_OR_PERCENT.sub(rewrite, text), names

@@ -1,7 +1,7 @@
-"""JSON that comes back as it went in, or is refused before any SQL.
+"""Strict JSON encoding: a value either round-trips unchanged or is rejected before it is sent.
 
-`json.dumps` turns `{1: 2}` into `{"1": 2}`, tuples into lists and NaN into something that isn't
-JSON; jsonb cannot hold NUL, nor a half of a surrogate pair.
+`json.dumps` silently converts `{1: 2}` to `{"1": 2}` and tuples to lists, and writes NaN, which is
+not valid JSON. jsonb cannot store NUL or a lone surrogate.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ Loads = Callable[[str], object]
 
 
 def dumps(value: object) -> str:
-    """Encode a value; InvalidJson says where it is not JSON."""
+    """Encode a value, or raise InvalidJson with the path of the invalid part."""
     try:
         text = _encode(value)
-        # Reading it again finds every silent conversion, at the speed of the C decoder.
-        fits = json.loads(text) == value and _stores(text)
+        # Decoding the text again detects every silent conversion at the speed of the C decoder.
+        round_trips = json.loads(text) == value and _is_storable(text)
     except (TypeError, ValueError, RecursionError) as error:
         raise InvalidJson(_problem(value) or str(error)) from error
-    if not fits:
+    if not round_trips:
         problem = _problem(value)
         if problem is not None:
             raise InvalidJson(problem)
@@ -39,19 +39,19 @@ def dumps(value: object) -> str:
 
 
 def loads(text: str) -> object:
-    """Decode what the database answered."""
+    """Decode JSON that the database returned."""
     return json.loads(text)
 
 
 @dataclass(frozen=True, slots=True)
 class Unreadable:
-    """What stands for JSON that cannot be decoded, where that must not be an exception."""
+    """A placeholder for a JSON value that could not be decoded."""
 
     error: BaseException
 
 
 def tolerant(loads: Loads) -> Loads:
-    """Answer Unreadable where `loads` raises: of many rows one must not spoil the others."""
+    """Wrap `loads` to return `Unreadable` on errors, so that one row cannot fail a whole batch."""
 
     def decode(text: str) -> object:
         try:
@@ -63,30 +63,30 @@ def tolerant(loads: Loads) -> Loads:
 
 
 def checked(dumps: Dumps) -> Callable[[object], str]:
-    """Let somebody else's encoder answer bytes, but nothing that cannot be sent."""
+    """Wrap a custom encoder: accept bytes as its output, and reject lone surrogates."""
 
     def encode(value: object) -> str:
         text = dumps(value)
         if isinstance(text, bytes):
             text = text.decode()
-        elif not _encodes(text):
-            raise InvalidJson("the encoder answered a lone surrogate")
+        elif not _is_encodable(text):
+            raise InvalidJson("dumps returned a lone surrogate")
         # A SQL_ASCII database rejects these escapes but accepts the characters themselves.
         return _ESCAPES.sub(_unescape, text) if "\\u" in text else text
 
     return encode
 
 
-def _unescape(found: re.Match[str]) -> str:
-    text: str = json.loads(f'"{found[1]}"') if found[1] else found[0]
-    return text if _encodes(text) else found[0]
+def _unescape(match: re.Match[str]) -> str:
+    text: str = json.loads(f'"{match[1]}"') if match[1] else match[0]
+    return text if _is_encodable(text) else match[0]
 
 
-def _stores(text: str) -> bool:
-    return "\\u0000" not in text and _encodes(text)
+def _is_storable(text: str) -> bool:
+    return "\\u0000" not in text and _is_encodable(text)
 
 
-def _encodes(text: str) -> bool:
+def _is_encodable(text: str) -> bool:
     if text.isascii():
         return True
     try:
@@ -98,36 +98,36 @@ def _encodes(text: str) -> bool:
 
 def _problem(value: object) -> str | None:
     try:
-        return _look(value, "$")
+        return _value_problem(value, "$")
     except RecursionError:
         return "the value contains itself, or is nested too deeply"
 
 
-def _look(value: object, path: str) -> str | None:
-    """What is wrong, and where; never the value, which may be a secret."""
+def _value_problem(value: object, path: str) -> str | None:
+    """Describe the first invalid part and its path. Omit the value, which may be confidential."""
     if value is None or isinstance(value, bool | int):
         return None
     if isinstance(value, str):
-        return _look_text(value, path)
+        return _text_problem(value, path)
     if isinstance(value, float):
         return None if math.isfinite(value) else f"{path}: {value} is not JSON"
     if isinstance(value, list):
-        return _first(_look(item, f"{path}[{index}]") for index, item in enumerate(value))
+        return _first(_value_problem(item, f"{path}[{index}]") for index, item in enumerate(value))
     if isinstance(value, dict):
-        return _first(_look_item(key, item, path) for key, item in value.items())
+        return _first(_item_problem(key, item, path) for key, item in value.items())
     return f"{path}: {type(value).__name__} is not JSON"
 
 
-def _look_item(key: object, item: object, path: str) -> str | None:
+def _item_problem(key: object, item: object, path: str) -> str | None:
     if not isinstance(key, str):
         return f"{path}: a key is {type(key).__name__}, not str"
-    return _look_text(key, f"{path}: a key") or _look(item, f"{path}.{key}")
+    return _text_problem(key, f"{path}: a key") or _value_problem(item, f"{path}.{key}")
 
 
-def _look_text(text: str, path: str) -> str | None:
+def _text_problem(text: str, path: str) -> str | None:
     if "\0" in text:
         return f"{path}: NUL cannot be stored"
-    return None if _encodes(text) else f"{path}: a lone surrogate is not text"
+    return None if _is_encodable(text) else f"{path}: a lone surrogate cannot be stored"
 
 
 def _first(problems: Iterable[str | None]) -> str | None:

@@ -1,4 +1,4 @@
-"""Reading what PostgreSQL answers, whatever the connection's own settings are."""
+"""psycopg loaders whose results do not depend on the connection's settings."""
 
 from __future__ import annotations
 
@@ -15,35 +15,36 @@ EPOCH = datetime(2000, 1, 1, tzinfo=UTC)
 EARLIEST = datetime.min.replace(tzinfo=UTC)
 LATEST = datetime.max.replace(tzinfo=UTC)
 
-REMEMBERED = 100
-"""Instants to remember at a time."""
+CACHE_SIZE = 100
+"""The maximum number of timestamps that a loader caches."""
 
 _microseconds = struct.Struct("!q").unpack
 
 Loaders = list[tuple[int, type[Loader]]]
 
 
-class InstantLoader(Loader):
-    """Instants in UTC. Beyond the year 9999, and infinity, they are the last one there is."""
+class TimestampLoader(Loader):
+    """Loads timestamps in UTC. Clamps infinity and other out-of-range values to Python's range."""
 
     format = Format.BINARY
 
     def __init__(self, oid: int, context: AdaptContext | None = None) -> None:
         super().__init__(oid, context)
-        # A claim has most of them in many rows, and to make one costs as much as all of a row.
-        self._made: dict[bytes, datetime] = {}
+        # The rows of a claim share most timestamps, and creating a datetime costs as much as
+        # loading the rest of a row.
+        self._cache: dict[bytes, datetime] = {}
 
     def load(self, data: Buffer) -> datetime:
         key = bytes(data)
-        instant = self._made.get(key)
-        if instant is None:
-            if len(self._made) >= REMEMBERED:
-                self._made.clear()
-            instant = self._made[key] = _instant(key)
-        return instant
+        timestamp = self._cache.get(key)
+        if timestamp is None:
+            if len(self._cache) >= CACHE_SIZE:
+                self._cache.clear()
+            timestamp = self._cache[key] = _timestamp(key)
+        return timestamp
 
 
-def _instant(data: bytes) -> datetime:
+def _timestamp(data: bytes) -> datetime:
     (microseconds,) = _microseconds(data)
     try:
         return EPOCH + timedelta(microseconds=microseconds)
@@ -52,7 +53,7 @@ def _instant(data: bytes) -> datetime:
 
 
 def loaders(read_json: Callable[[bytes], object]) -> Loaders:
-    """The loaders for a client's cursors."""
+    """Return the loaders to register on a client's cursors."""
 
     class JsonLoader(Loader):
         format = Format.BINARY
@@ -61,11 +62,11 @@ def loaders(read_json: Callable[[bytes], object]) -> Loaders:
             # The first byte is the version of jsonb's binary format.
             return read_json(bytes(data[1:]))
 
-    return [(types["jsonb"].oid, JsonLoader), (types["timestamptz"].oid, InstantLoader)]
+    return [(types["jsonb"].oid, JsonLoader), (types["timestamptz"].oid, TimestampLoader)]
 
 
 def text_loader(decode: Callable[[bytes], str]) -> type[Loader]:
-    """A loader that decodes text with the given function."""
+    """Return a loader class that decodes text with the given function."""
 
     class TextLoader(Loader):
         format = Format.BINARY

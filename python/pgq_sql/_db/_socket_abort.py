@@ -1,4 +1,4 @@
-"""Breaking a connection that another thread is using."""
+"""Aborts a connection that another thread is using."""
 
 from __future__ import annotations
 
@@ -15,20 +15,23 @@ import psycopg
 from ._conninfo import AnyConnection
 
 CANCEL_PATIENCE = 5.0
-"""Seconds for the server to hear that it should stop."""
+"""Timeout of a cancel request, in seconds."""
 
 
 class Line:
-    """A connection in use; when `cut`, its statement is cancelled and it is closed in the end."""
+    """A context manager that lets other threads abort a connection while it is in use.
 
-    __slots__ = ("_conn", "_lock", "_over", "_socket", "is_cut")
+    An aborted connection is closed when the context exits.
+    """
+
+    __slots__ = ("_conn", "_exited", "_lock", "_socket", "is_cut")
 
     def __init__(self, conn: AnyConnection) -> None:
         self._conn = conn
-        # A copy, which stays this connection's even if that is closed meanwhile.
+        # A duplicate descriptor cannot be reused for another socket if the connection is closed.
         self._socket = socket.socket(fileno=os.dup(conn.fileno()))
         self._lock = threading.Lock()
-        self._over = self.is_cut = False
+        self._exited = self.is_cut = False
 
     def __enter__(self) -> Self:
         return self
@@ -40,41 +43,41 @@ class Line:
         traceback: TracebackType | None,
     ) -> None:
         with self._lock:
-            self._over = True
+            self._exited = True
         self._socket.close()
         if self.is_cut:
-            # Else the cancellation might hit whoever uses it next. An AsyncConnection's close()
-            # is a coroutine that does just this.
+            # A late cancel request could otherwise affect the connection's next user. Unlike
+            # close(), finish() is synchronous for an AsyncConnection too.
             self._conn.pgconn.finish()
 
     def cut(self, *, at_once: bool = False) -> None:
-        """Cut it if it is still in use; does not wait for that.
+        """Abort the connection if it is still in use. Does not block.
 
-        First the server is asked to stop, since one that waits for a lock would not notice that
-        nobody is there; not if it is to be done `at_once`.
+        Unless `at_once` is set, a cancel request is sent first, because a backend that is waiting
+        for a lock does not notice a closed socket.
         """
         with self._lock:
-            if self._over or self.is_cut:
+            if self._exited or self.is_cut:
                 return
             self.is_cut = True
         if at_once:
-            self._hang_up()
+            self._shut_down()
         else:
-            threading.Thread(target=self._cut, name="pgq-cut", daemon=True).start()
+            threading.Thread(target=self._cancel_and_shut_down, name="pgq-cut", daemon=True).start()
 
-    def _cut(self) -> None:
-        self._ask()
-        self._hang_up()
+    def _cancel_and_shut_down(self) -> None:
+        self._cancel()
+        self._shut_down()
 
-    def _hang_up(self) -> None:
+    def _shut_down(self) -> None:
         with suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
 
-    def _ask(self) -> None:
+    def _cancel(self) -> None:
         if not psycopg.capabilities.has_cancel_safe():
-            # Before libpq 17 there is only a call that waits, and stops the whole interpreter.
+            # Before libpq 17, a cancel request blocks the whole interpreter.
             return
         with suppress(psycopg.Error):
-            asking = self._conn.cancel_safe(timeout=CANCEL_PATIENCE)
-            if asking is not None:  # an AsyncConnection's
-                asyncio.run(asking)
+            request = self._conn.cancel_safe(timeout=CANCEL_PATIENCE)
+            if request is not None:  # an AsyncConnection returns a coroutine
+                asyncio.run(request)

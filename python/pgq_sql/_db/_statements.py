@@ -1,4 +1,4 @@
-"""The SQL behind each method: static text with named arguments, and values made safe for it."""
+"""Builds the statement for each function call, and validates and adapts its arguments."""
 
 from __future__ import annotations
 
@@ -93,15 +93,14 @@ TYPES = {
     "visibility_timeout": "interval",
     "worker": "text",
 }
-# Names that mean two things: for enqueue_many each job has its own headers, and elsewhere jobs come
-# after an id.
+# Exceptions to TYPES, by function and argument.
 OTHER_TYPES = {("enqueue_many", "headers"): "jsonb[]", ("next_runs", "after"): "timestamptz"}
 
-# Where None is a value (JSON's null) and not the absence of one.
+# For these arguments, None means JSON null.
 NULLABLE = frozenset({"payload", "payloads"})
 
-# What most functions cannot do without. None goes to them, whose refusal says more than that there
-# is no function with so few arguments; where such an argument is optional, its default is null.
+# Arguments that most functions require. None is sent as SQL NULL, because the function's own error
+# is clearer than "function does not exist". Where one is optional, its default is NULL.
 REQUIRED = frozenset(
     {
         "capability",
@@ -123,45 +122,45 @@ REQUIRED_BY = frozenset(
 )
 
 MAY_BE_NULL = NULLABLE | REQUIRED
-"""Where None is sent as an argument of its own, and not left to the default."""
+"""Arguments that are sent even if they are None."""
 
-# Where the longest timedelta means for ever.
+# For these arguments, timedelta.max means an infinite interval.
 FOREVER = frozenset({"keep_dead", "keep_done"})
 
 Values = dict[str, object]
 Adapter: TypeAlias = Callable[[str, object], object]
-"""Makes a value safe to send; is told its name too, for the error."""
+"""Validates and converts a value. Receives the argument's name for use in error messages."""
 
 
 class Statements:
-    """Makes the calls of one schema's functions."""
+    """Builds and caches the statements for one schema."""
 
     def __init__(self, schema: str, dumps: Callable[[object], str]) -> None:
         if not schema or "\0" in schema:
-            raise InvalidArgument("a schema name is not empty and has no NUL in it")
-        # psycopg takes a bare % for the start of an argument.
+            raise InvalidArgument(f"schema name must not be empty or contain NUL, got {schema!r}")
+        # psycopg treats an unescaped % as the start of a placeholder.
         self._schema = sql.Identifier(schema).as_string(None).replace("%", "%%")
         self._calls: dict[tuple[str, ...], tuple[bytes, list[tuple[str, Adapter]]]] = {}
         self._adapters: dict[str, Adapter] = {**_ADAPTERS, "jsonb": lambda _, value: dumps(value)}
 
     def call(self, function: str, arguments: Mapping[str, object]) -> tuple[bytes, Values]:
-        """The statement and its values; an option that is None is left to its default."""
+        """Return the statement and its parameters. Options that are None are omitted."""
         given = {
             name: value
             for name, value in arguments.items()
             if value is not None or name in MAY_BE_NULL or (function, name) in REQUIRED_BY
         }
         key = (function, *given)
-        # Made once: what is looked up here is a good part of what a call costs.
-        known = self._calls.get(key)
-        if known is None:
+        # Cached because building the statement and its adapters is a large part of a call's cost.
+        cached = self._calls.get(key)
+        if cached is None:
             adapters = [(name, self._adapter(name, type_of(function, name))) for name in given]
-            known = self._calls[key] = self._text(function, given), adapters
-        text, adapters = known
+            cached = self._calls[key] = self._text(function, given), adapters
+        text, adapters = cached
         return text, {name: adapt(name, given[name]) for name, adapt in adapters}
 
     def fill(self, template: str) -> bytes:
-        """A statement that is more than one call: `{schema}` becomes the schema's name."""
+        """Replace `{schema}` in a statement with the quoted schema name."""
         return template.replace("{schema}", self._schema).encode()
 
     def _text(self, function: str, names: Iterable[str]) -> bytes:
@@ -175,11 +174,11 @@ class Statements:
         adapt = self._adapters[kind.removesuffix("[]")]
         if name not in NULLABLE:
             adapt = _or_null(adapt)
-        return _each(adapt) if kind.endswith("[]") else adapt
+        return _array_of(adapt) if kind.endswith("[]") else adapt
 
 
 def type_of(function: str, argument: str) -> str:
-    """The SQL type of a function's argument."""
+    """Return the SQL type of a function's argument."""
     return OTHER_TYPES.get((function, argument)) or TYPES[argument]
 
 
@@ -187,12 +186,12 @@ def _or_null(adapt: Adapter) -> Adapter:
     return lambda name, value: None if value is None else adapt(name, value)
 
 
-def _each(adapt: Adapter) -> Adapter:
+def _array_of(adapt: Adapter) -> Adapter:
     def adapt_each(name: str, value: object) -> object:
         if value is None and name not in NULLABLE:
             return None
         if not isinstance(value, Sequence) or isinstance(value, str | bytes):
-            raise _wrong(name, "a sequence", value)
+            raise _type_error(name, "a sequence", value)
         return [adapt(name, item) for item in value]
 
     return adapt_each
@@ -200,40 +199,40 @@ def _each(adapt: Adapter) -> Adapter:
 
 def _text(name: str, value: object) -> str:
     if not isinstance(value, str):
-        raise _wrong(name, "str", value)
-    # psycopg would send the name of an enumeration's member instead of its text.
+        raise _type_error(name, "str", value)
+    # psycopg would send an enum member's name instead of its value.
     return str.__str__(value)
 
 
-def _whole(name: str, value: object) -> int:
+def _integer(name: str, value: object) -> int:
     if not isinstance(value, int):
-        raise _wrong(name, "int", value)
+        raise _type_error(name, "int", value)
     return int(value)
 
 
 def _number(name: str, value: object) -> float:
     if not isinstance(value, int | float):
-        raise _wrong(name, "a number", value)
+        raise _type_error(name, "a number", value)
     return float(value)
 
 
-def _truth(name: str, value: object) -> bool:
+def _boolean(name: str, value: object) -> bool:
     if not isinstance(value, bool):
-        raise _wrong(name, "bool", value)
+        raise _type_error(name, "bool", value)
     return value
 
 
-def _duration(name: str, value: object) -> timedelta | str:
+def _interval(name: str, value: object) -> timedelta | str:
     if not isinstance(value, timedelta):
-        raise _wrong(name, "timedelta", value)
+        raise _type_error(name, "timedelta", value)
     if value == timedelta.max and name in FOREVER:
         return "infinity"
     return value
 
 
-def _instant(name: str, value: object) -> datetime:
+def _timestamp(name: str, value: object) -> datetime:
     if not isinstance(value, datetime):
-        raise _wrong(name, "datetime", value)
+        raise _type_error(name, "datetime", value)
     if value.utcoffset() is None:
         raise InvalidArgument(
             f"{name} must have a time zone", hint="For example datetime.now(UTC)."
@@ -241,25 +240,25 @@ def _instant(name: str, value: object) -> datetime:
     return value
 
 
-def _span(name: str, value: object) -> str:
+def _range(name: str, value: object) -> str:
     match value:
         case (int() | float() as low, int() | float() as high):
             return f"[{low},{high}]"
-    raise _wrong(name, "a pair of numbers", value)
+    raise _type_error(name, "a pair of numbers", value)
 
 
-def _wrong(name: str, wanted: str, value: object) -> TypeError:
-    return TypeError(f"{name} must be {wanted}, not {type(value).__name__}")
+def _type_error(name: str, expected: str, value: object) -> TypeError:
+    return TypeError(f"{name} must be {expected}, not {type(value).__name__}")
 
 
 _ADAPTERS: dict[str, Adapter] = {
-    "bigint": _whole,
-    "boolean": _truth,
+    "bigint": _integer,
+    "boolean": _boolean,
     "double precision": _number,
-    "integer": _whole,
-    "interval": _duration,
+    "integer": _integer,
+    "interval": _interval,
     "name": _text,
-    "numrange": _span,
+    "numrange": _range,
     "text": _text,
-    "timestamptz": _instant,
+    "timestamptz": _timestamp,
 }

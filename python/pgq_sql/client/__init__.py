@@ -1,42 +1,43 @@
-"""The clients: one method for each public function of the schema, with the same name."""
+"""The sync and async clients. Each public SQL function has a method of the same name."""
 
 from __future__ import annotations
 
-from .._db._conninfo import of_pool
+from .._db._conninfo import pool_conninfo
 from . import _async, _sync
 
 
 class Client(_sync.Producing, _sync.Scheduling, _sync.Consuming, _sync.Controlling, _sync.Looking):
     """Calls the queue's functions in PostgreSQL.
 
-    `conninfo` is a connection string, a `psycopg_pool.ConnectionPool`, or None for PGQ_DSN or
-    libpq's variables. Nothing connects before the first call. Usable from any number of threads.
+    `conninfo` is a connection string or a `psycopg_pool.ConnectionPool`. If it is None, the client
+    uses PGQ_DSN or libpq's environment variables. The client connects on the first call and is
+    thread-safe.
 
-    Each call is a transaction of its own, unless `conn=` names the one to join: a psycopg
-    Connection or Cursor, a SQLAlchemy Connection or Session on any driver, Django's connection or
-    psycopg2's. Such a call never commits. An option that is None takes the queue's default.
+    Each call runs in its own transaction. To run it in yours, pass `conn=`: a psycopg Connection or
+    Cursor, a SQLAlchemy Connection or Session with any driver, or a Django or psycopg2 connection.
+    The client never commits that transaction. An option that is None uses the queue's default.
 
-    JSON comes back as it went in, numbers as jsonb keeps them (1e23 becomes an int), or is refused:
-    no NaN, NUL, lone surrogates, tuples, keys that are no strings. `dumps` and `loads` replace
-    that, with a faster encoder or one for more types.
+    JSON values are returned unchanged, except that jsonb normalizes numbers (1e23 becomes an int).
+    NaN, NUL, lone surrogates, tuples and non-string keys raise `InvalidJson`. Pass `dumps` and
+    `loads` to use a faster codec or to support more types.
 
-    Refusals raise subclasses of `PgqError`; faults of the database stay psycopg's exceptions, or
-    those of the library that `conn=` is from.
+    Queue errors are raised as subclasses of `PgqError`. Other database errors are raised by
+    psycopg, or by the library that `conn=` belongs to.
     """
 
 
 class AsyncClient(
     _async.Producing, _async.Scheduling, _async.Consuming, _async.Controlling, _async.Looking
 ):
-    """`Client` for asyncio: the same methods, to be awaited, and the same answers.
+    """The asyncio version of `Client`, with the same methods and results.
 
-    A pool is a `psycopg_pool.AsyncConnectionPool`; `conn=` takes a psycopg AsyncConnection or
-    AsyncCursor, a SQLAlchemy AsyncConnection or AsyncSession on any driver, or asyncpg's
-    connection. For one event loop.
+    A pool must be a `psycopg_pool.AsyncConnectionPool`. `conn=` accepts a psycopg AsyncConnection
+    or AsyncCursor, a SQLAlchemy AsyncConnection or AsyncSession with any driver, or an asyncpg
+    connection. Use each client in only one event loop.
     """
 
     def _blocking(self) -> Client:
-        """A `Client` of the same database, schema and JSON, with connections of its own."""
+        """Return a sync client with the same settings and its own connections."""
         pool = self._conninfo
-        conninfo = pool if isinstance(pool, str | None) else of_pool(pool)
+        conninfo = pool if isinstance(pool, str | None) else pool_conninfo(pool)
         return Client(conninfo, schema=self.schema, dumps=self._dumps, loads=self._loads)

@@ -1,4 +1,4 @@
-"""What the command and the metrics read from the schema's views."""
+"""Queries on the schema's views, for the CLI and the metrics collector."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from . import Client
 
 
 def all_stats(client: Client) -> list[QueueState]:
-    """The state of every queue, at one instant."""
+    """Return the statistics of all queues from a single statement."""
     columns = ", ".join(f"s.{name}" for name in COLUMNS["queue_stats"])
     source = "{schema}.queues q, {schema}.queue_stats(q.queue) s"
     rows = view_rows(client, f"select {columns} from {source} order by 1")  # noqa: S608
@@ -19,6 +19,6 @@ def all_stats(client: Client) -> list[QueueState]:
 
 
 def view_rows(client: Client, query: str) -> list[tuple[Any, ...]]:
-    """What a query answers; `{schema}` in it stands for the schema's name."""
+    """Run a query and return its rows. `{schema}` is replaced with the quoted schema name."""
     with translated(), client._borrow() as conn:
         return client._run(conn, client._statements.fill(query), {}).fetchall()

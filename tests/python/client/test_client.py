@@ -14,7 +14,7 @@ from psycopg import conninfo, sql
 import pgq_sql
 from pgq_sql import Client, Enqueued, Job, Outcome, Swept
 from pgq_sql._db._json import dumps
-from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, InstantLoader
+from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, TimestampLoader
 from support.fixtures import Connect
 from support.servers import Connection
 
@@ -316,7 +316,7 @@ class TestAdminister:
         ],
     )
     def test_no_instant_is_beyond_the_calendar(self, microseconds: int, instant: datetime) -> None:
-        assert InstantLoader(0).load(struct.pack("!q", microseconds)) == instant
+        assert TimestampLoader(0).load(struct.pack("!q", microseconds)) == instant
 
     def test_sweep(self, client: Client) -> None:
         done = client.sweep()

@@ -1,4 +1,4 @@
-"""How a client calls: whose connection, which statement, what comes back."""
+"""The client's base class: selects a connection, runs a statement and reads the result."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ Row: TypeAlias = tuple[Any, ...]
 
 SERVER_ENCODING = b"select pg_catalog.getdatabaseencoding()"
 
-LIMIT = 8
-"""Connections of a client at a time; who wants more hands in a pool."""
+MAX_CONNECTIONS = 8
+"""The connection limit of a client. Pass a pool to use more connections."""
 
 
 class Caller:
@@ -55,7 +55,7 @@ class Caller:
         self._statements = Statements(schema, _json.checked(dumps) if dumps else _json.dumps)
         self._read_with(loads or _json.loads)
         self._source: Source = (
-            OwnConnections(partial(open_connection, complete(conninfo)), LIMIT)
+            OwnConnections(partial(open_connection, complete(conninfo)), MAX_CONNECTIONS)
             if conninfo is None or isinstance(conninfo, str)
             else PoolConnections(conninfo)
         )
@@ -66,31 +66,31 @@ class Caller:
         self._reader = Reader(loads, exact_json=exact_json)
 
     def _tolerant(self) -> Self:
-        """A copy that returns `Unreadable` for JSON that it cannot decode."""
-        twin = copy.copy(self)
-        twin._read_with(_json.tolerant(self._loads or _json.loads), exact_json=True)
-        return twin
+        """Return a copy that reads undecodable JSON as `Unreadable`."""
+        clone = copy.copy(self)
+        clone._read_with(_json.tolerant(self._loads or _json.loads), exact_json=True)
+        return clone
 
     def _twin(self, limit: int) -> Self:
-        """The same with connections of its own, so many; a pool that was handed in is shared."""
-        twin = copy.copy(self)
+        """Return a copy with up to `limit` connections for handlers. A caller's pool is shared."""
+        clone = copy.copy(self)
         if isinstance(self._conninfo, str | None):
             connect = partial(open_connection, complete(self._conninfo))
-            twin._source = OwnConnections(connect, limit, waits=False)
-        return twin
+            clone._source = OwnConnections(connect, limit, blocking=False)
+        return clone
 
     def _apart(self, limit: int, guard: Guard) -> Self:
-        """The same with connections of its own, so many, wherever this one's come from.
+        """Return a copy with up to `limit` connections for a worker's own calls.
 
-        What cannot be decoded is `Unreadable`.
+        The copy never borrows from a caller's pool, and reads undecodable JSON as `Unreadable`.
         """
-        twin = self._tolerant()
+        clone = self._tolerant()
         connect = partial(open_worker_connection, self._source)
-        twin._source = OwnConnections(connect, limit, guard=guard)
-        return twin
+        clone._source = OwnConnections(connect, limit, guard=guard)
+        return clone
 
     async def close(self) -> None:
-        """Close the client's connections; a pool that was handed in stays open."""
+        """Close the client's connections. A pool that was passed to the client stays open."""
         self._closed = True
         await self._source.close()
 
@@ -107,24 +107,24 @@ class Caller:
 
     @asynccontextmanager
     async def _borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
-        """A connection of ours; what was done on it is committed afterwards."""
-        self._refuse_if_closed()
+        """Borrow a connection. Its work is committed by the time the context exits."""
+        self._require_open()
         async with self._source.connection() as own:
             yield own
 
     async def _connect(self) -> OwnConnection:
-        """A new autocommit connection, which the caller closes."""
-        self._refuse_if_closed()
+        """Open an autocommit connection, which the caller must close."""
+        self._require_open()
         return await self._source.connect()
 
-    def _refuse_if_closed(self) -> None:
+    def _require_open(self) -> None:
         if self._closed:
-            raise Closed("the client is closed", hint="Make a new one.")
+            raise Closed("the client is closed", hint="Create a new client.")
 
     async def _execute(
         self, conn: AsyncConnection[Any], function: str, **arguments: object
     ) -> AsyncCursor[Row]:
-        """Call a function. In a pipeline, fetch from the cursor when it has ended."""
+        """Call a function. In pipeline mode, fetch from the cursor after the pipeline ends."""
         return await self._run(conn, *self._statements.call(function, arguments))
 
     async def _run(
@@ -146,7 +146,7 @@ class Caller:
         return await cursor.execute(statement.encode(codec), arguments, binary=True)
 
     def _cursor(self, conn: AsyncConnection[Any]) -> AsyncCursor[Row]:
-        # Not conn.cursor(), which the caller's settings may have made something else.
+        # conn.cursor() would use the caller's cursor and row factories.
         cursor = AsyncCursor(conn, row_factory=tuple_row)
         for oid, loader in self._loaders:
             cursor.adapters.register_loader(oid, loader)
@@ -155,32 +155,32 @@ class Caller:
     async def _rows(
         self, conn: AsyncJoinable | None, function: str, **arguments: object
     ) -> list[Row]:
-        # First, so that a wrong value costs no connection.
+        # Validate the arguments before acquiring a connection.
         text, values = self._statements.call(function, arguments)
-        self._refuse_if_closed()
+        self._require_open()
         try:
             if conn is None:
                 return await self._own_rows(text, values)
-            theirs = async_joined(conn)
-            if isinstance(theirs, AsyncConnection):
-                return await (await self._send(theirs, text, values)).fetchall()
+            target = async_joined(conn)
+            if isinstance(target, AsyncConnection):
+                return await (await self._send(target, text, values)).fetchall()
             if may_need_escaping(values):
-                ((encoding,),) = self._reader.rows(await theirs(*as_records(SERVER_ENCODING, {})))
+                ((encoding,),) = self._reader.rows(await target(*as_records(SERVER_ENCODING, {})))
                 values = escaped(values, encoding)
-            return self._reader.rows(await theirs(*as_records(text, values)))
+            return self._reader.rows(await target(*as_records(text, values)))
         except Exception as error:
-            if (known := from_database(error)) is None:
+            if (converted := from_database(error)) is None:
                 raise
-            raise known from error
+            raise converted from error
 
     async def _own_rows(self, text: bytes, values: dict[str, object]) -> list[Row]:
         async with self._source.connection() as own, read_committed(own):
             if not isinstance(own, OwnConnection) or not is_utf8(own):
                 return await (await self._send(own, text, values)).fetchall()
-            if own.calls is None:
-                own.calls = self._cursor(own)
-            await own.calls.execute(text, values, binary=True)
-            return await own.calls.fetchall()
+            if own.cached_cursor is None:
+                own.cached_cursor = self._cursor(own)
+            await own.cached_cursor.execute(text, values, binary=True)
+            return await own.cached_cursor.fetchall()
 
     async def _row(self, conn: AsyncJoinable | None, function: str, **arguments: object) -> Row:
         return (await self._rows(conn, function, **arguments))[0]

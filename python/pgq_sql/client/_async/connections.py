@@ -1,4 +1,4 @@
-"""Where a client's connections come from."""
+"""Connection sources: the client's built-in pool, or a pool that the caller provides."""
 
 from __future__ import annotations
 
@@ -16,43 +16,43 @@ from typing import Any, Protocol, TypeAlias
 from psycopg import AsyncConnection, AsyncCursor
 from psycopg.pq import TransactionStatus
 
-from ..._db._conninfo import AsyncPool, check_pool, complete, lives, of_pool
+from ..._db._conninfo import AsyncPool, check_pool, complete, lives, pool_conninfo
 from ...errors import InvalidState
 from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[AsyncConnection[Any]], AbstractContextManager[object]]
-"""Put around what is asked on a new connection, which may never answer."""
+"""Wraps the setup queries of a new connection, so that a worker can apply a timeout to them."""
 
 
 class OwnConnection(AsyncConnection[Any]):
-    """A connection that nobody else uses for calls, which may so share a cursor."""
+    """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
-    calls: AsyncCursor[Any] | None = None
+    cached_cursor: AsyncCursor[Any] | None = None
 
 
 class Connect(Protocol):
-    """Makes connections."""
+    """Opens a connection."""
 
     async def __call__(self, guard: Guard, /) -> OwnConnection: ...
 
 
 class Source(Protocol):
-    """Lends connections."""
+    """Provides the connections of a client."""
 
     def connection(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
-        """Lend a connection; it is ours until the context ends."""
+        """Borrow a connection for exclusive use until the context exits."""
         ...
 
     async def connect(self, guard: Guard | None = None) -> OwnConnection:
-        """Make another connection to the same database, for the caller to close."""
+        """Open an extra connection to the same database, which the caller must close."""
         ...
 
     async def close(self) -> None:
-        """Lend no more."""
+        """Close the connections that this source owns."""
 
 
 async def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConnection:
-    """A new autocommit connection."""
+    """Open an autocommit connection."""
     conn = await OwnConnection.connect(conninfo, autocommit=True)
     try:
         with guard(conn):
@@ -61,7 +61,7 @@ async def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConne
         await conn.close()
         raise
     if session.behind_pooler:
-        # A pooler: what one client prepares on a server's session, another would run by its name.
+        # Clients of a pooler share server sessions, where prepared statement names would collide.
         conn.prepare_threshold = None
     return conn
 
@@ -79,30 +79,30 @@ async def open_worker_connection(source: Source, guard: Guard) -> OwnConnection:
 
 
 class OwnConnections:
-    """Autocommit connections, opened when needed and kept for the next call."""
+    """A pool of autocommit connections that are opened on demand."""
 
     def __init__(
-        self, connect: Connect, limit: int, *, waits: bool = True, guard: Guard = nullcontext
+        self, connect: Connect, limit: int, *, blocking: bool = True, guard: Guard = nullcontext
     ) -> None:
         self._connect = connect
         self._guard = guard
         self._limit = limit
-        self._waits = waits
+        self._blocking = blocking
         self._lent = 0
         self._idle: list[AsyncConnection[Any]] = []
         self._closed = False
         self._changed = Condition()
-        self._process = os.getpid()
+        self._pid = os.getpid()
 
     @asynccontextmanager
     async def connection(self) -> AsyncIterator[AsyncConnection[Any]]:
-        conn = await self._take()
+        conn = await self._acquire()
         try:
             if conn is None:
                 conn = await self.connect()
             yield conn
         finally:
-            await self._give_back(conn)
+            await self._release(conn)
 
     async def connect(self, guard: Guard | None = None) -> OwnConnection:
         return await self._connect(guard or self._guard)
@@ -114,22 +114,22 @@ class OwnConnections:
         for conn in idle:
             await conn.close()
 
-    async def _take(self) -> AsyncConnection[Any] | None:
-        """An idle connection, or None for leave to make one."""
+    async def _acquire(self) -> AsyncConnection[Any] | None:
+        """Reserve a slot. Return an idle connection, or None if the caller must open one."""
         async with self._changed:
-            if self._process != os.getpid():
-                # A forked child that used its parent's connections would mix up both.
-                self._idle, self._lent, self._process = [], 0, os.getpid()
+            if self._pid != os.getpid():
+                # A forked child must not use the sockets that it shares with its parent.
+                self._idle, self._lent, self._pid = [], 0, os.getpid()
             while self._lent >= self._limit:
-                if not self._waits:
+                if not self._blocking:
                     raise InvalidState(
                         f"all {self._limit} connections of the handlers are in use",
-                        hint="Does one of them hold several transactions at once?",
+                        hint="Check whether a handler opens several transactions at once.",
                     )
                 try:
                     await self._changed.wait()
                 except BaseException:
-                    # Whoever was cancelled may have taken the word that was meant for another.
+                    # A cancelled waiter may have consumed a notification, so wake the next waiter.
                     self._changed.notify()
                     raise
             self._lent += 1
@@ -140,7 +140,7 @@ class OwnConnections:
                 await conn.close()
         return None
 
-    async def _give_back(self, conn: AsyncConnection[Any] | None) -> None:
+    async def _release(self, conn: AsyncConnection[Any] | None) -> None:
         async with self._changed:
             self._lent -= 1
             self._changed.notify()
@@ -153,7 +153,7 @@ class OwnConnections:
 
 
 class PoolConnections:
-    """The connections of a pool that the caller made, and closes."""
+    """Borrows from a psycopg pool that the caller opens and closes."""
 
     def __init__(self, pool: AsyncPool) -> None:
         check_pool(pool, "AsyncConnectionPool")
@@ -166,13 +166,13 @@ class PoolConnections:
                 if lives(conn):
                     yield conn
                     return
-                # After a restart of the server all of them are: one failure for each is too many.
+                # A server restart breaks all pooled connections. Skip them without failing a call.
                 await conn.close()
 
     async def connect(self, guard: Guard | None = None) -> OwnConnection:
-        # Not where one of its connections leads: that may be one of several hosts, which is lost
-        # when another takes over.
-        return await open_connection(complete(of_pool(self._pool)), guard or nullcontext)
+        # Use the pool's settings, which may list several hosts. The address of a pooled connection
+        # would be wrong after a failover.
+        return await open_connection(complete(pool_conninfo(self._pool)), guard or nullcontext)
 
     async def close(self) -> None:
         pass

@@ -1,4 +1,4 @@
-"""The client's methods that take jobs and settle them."""
+"""Client methods for consumers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .base import Caller
 
 
 class Consuming(Caller):
-    """Takes jobs and settles them."""
+    """Claims and settles jobs."""
 
     async def claim(
         self,
@@ -23,7 +23,7 @@ class Consuming(Caller):
         visibility_timeout: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Job]:
-        """Take up to `n` ready jobs under a lease, in run order. `worker` labels the claimant."""
+        """Lease up to `n` ready jobs and return them in run order. `worker` labels the claim."""
         rows = await self._rows(
             conn,
             "claim",
@@ -43,7 +43,7 @@ class Consuming(Caller):
         visibility_timeout: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Job]:
-        """Take up to `n` ready jobs of one group, in their order: settle them in that order."""
+        """Lease up to `n` ready jobs of one group. Settle them in the order returned."""
         rows = await self._rows(
             conn,
             "claim_group",
@@ -57,9 +57,9 @@ class Consuming(Caller):
     async def ack(
         self, job_id: int, token: int, result: object = None, *, conn: AsyncJoinable | None = None
     ) -> Acked:
-        """The job is done. `result`, JSON but not None, is kept if the queue keeps done jobs."""
-        answer: Acked = await self._value(conn, "ack", job_id=job_id, token=token, result=result)
-        return answer
+        """Complete a job. A JSON `result` other than None is stored if the queue keeps history."""
+        outcome: Acked = await self._value(conn, "ack", job_id=job_id, token=token, result=result)
+        return outcome
 
     async def ack_many(
         self,
@@ -69,7 +69,7 @@ class Consuming(Caller):
         *,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """The jobs are done; a stale claim is an answer and does not stop the others."""
+        """Complete several jobs. A stale claim gets its own outcome and does not fail the call."""
         rows = await self._rows(conn, "ack_many", job_ids=job_ids, tokens=tokens, results=results)
         return [Outcome(*row) for row in rows]
 
@@ -82,11 +82,14 @@ class Consuming(Caller):
         delay: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> Retried:
-        """The run failed. The job comes back after `delay` or its backoff; dead at its last."""
-        answer: Retried = await self._value(
+        """Record a failed attempt and run the job again after `delay` or its backoff.
+
+        A job that has no attempts left is dead-lettered.
+        """
+        outcome: Retried = await self._value(
             conn, "retry", job_id=job_id, token=token, error=error, delay=delay
         )
-        return answer
+        return outcome
 
     async def retry_many(
         self,
@@ -97,7 +100,7 @@ class Consuming(Caller):
         delays: Sequence[timedelta | None] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """`retry` for many jobs."""
+        """Apply `retry` to several jobs and return an outcome for each."""
         rows = await self._rows(
             conn, "retry_many", job_ids=job_ids, tokens=tokens, errors=errors, delays=delays
         )
@@ -111,11 +114,11 @@ class Consuming(Caller):
         *,
         conn: AsyncJoinable | None = None,
     ) -> Dead:
-        """The job will never succeed: keep it among the dead, run it no more."""
-        answer: Dead = await self._value(
+        """Fail a job permanently, even if it has attempts left."""
+        outcome: Dead = await self._value(
             conn, "dead_letter", job_id=job_id, token=token, error=error
         )
-        return answer
+        return outcome
 
     async def dead_letter_many(
         self,
@@ -125,7 +128,7 @@ class Consuming(Caller):
         *,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """`dead_letter` for many jobs."""
+        """Apply `dead_letter` to several jobs and return an outcome for each."""
         rows = await self._rows(
             conn, "dead_letter_many", job_ids=job_ids, tokens=tokens, errors=errors
         )
@@ -139,11 +142,11 @@ class Consuming(Caller):
         delay: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> Released:
-        """Give the job back at no cost of an attempt, to run at once or after `delay`."""
-        answer: Released = await self._value(
+        """Return a job to its queue, to run now or after `delay`. The attempt is not counted."""
+        outcome: Released = await self._value(
             conn, "release", job_id=job_id, token=token, delay=delay
         )
-        return answer
+        return outcome
 
     async def release_many(
         self,
@@ -153,7 +156,7 @@ class Consuming(Caller):
         delays: Sequence[timedelta | None] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """`release` for many jobs."""
+        """Apply `release` to several jobs and return an outcome for each."""
         rows = await self._rows(conn, "release_many", job_ids=job_ids, tokens=tokens, delays=delays)
         return [Outcome(*row) for row in rows]
 
@@ -166,9 +169,9 @@ class Consuming(Caller):
         progress: object = None,
         conn: AsyncJoinable | None = None,
     ) -> Heartbeat:
-        """Renew the lease: it ends `extend` from now, or the job's visibility timeout from now.
+        """Renew a lease until now plus `extend`, which defaults to the visibility timeout.
 
-        `progress`, any JSON value but None, shows in `get_job`.
+        `progress` is any JSON value other than None. `get_job` returns it.
         """
         return Heartbeat(
             *await self._row(
@@ -185,7 +188,7 @@ class Consuming(Caller):
         progresses: Sequence[object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Extension]:
-        """`heartbeat` for many jobs."""
+        """Apply `heartbeat` to several jobs and return an outcome for each."""
         rows = await self._rows(
             conn,
             "heartbeat_many",
@@ -197,30 +200,30 @@ class Consuming(Caller):
         return [Extension(*row) for row in rows]
 
     async def require_lease(self, job_id: int, token: int, *, conn: AsyncJoinable) -> None:
-        """LeaseLost or JobNotFound unless the caller's lease still holds.
+        """Check a lease and lock the job until the transaction of `conn` ends.
 
-        It keeps the job from others until the transaction ends.
+        Raises LeaseLost or JobNotFound if the lease is no longer valid.
         """
         await self._rows(conn, "require_lease", job_id=job_id, token=token)
 
     async def pop(self, queue: str, n: int = 1, *, conn: AsyncJoinable | None = None) -> list[Job]:
-        """Take up to `n` ready jobs and end them at once: each runs at most once."""
+        """Claim and complete up to `n` ready jobs in one step, for at-most-once delivery."""
         return [Job(*row) for row in await self._rows(conn, "pop", queue=queue, n=n)]
 
-    # Wait: for a loop of one's own; `Worker` does all this.
+    # The remaining methods are for custom consumer loops. `Worker` handles waiting itself.
 
     async def wait_begin(self, queue: str, *, conn: AsyncJoinable) -> str:
-        """Announce that this session is idle; the answer is the channel to LISTEN on."""
-        answer: str = await self._value(conn, "wait_begin", queue=queue)
-        return answer
+        """Register the session as an idle consumer and return the channel to LISTEN on."""
+        channel: str = await self._value(conn, "wait_begin", queue=queue)
+        return channel
 
     async def wait_end(self, queue: str, *, conn: AsyncJoinable) -> None:
-        """The session that called `wait_begin` is idle no more."""
+        """Remove the session's registration from `wait_begin`."""
         await self._rows(conn, "wait_end", queue=queue)
 
     async def next_run_at(
         self, queue: str, *, conn: AsyncJoinable | None = None
     ) -> datetime | None:
-        """When the queue's next unclaimed job is due, maybe in the past; None: there is none."""
-        answer: datetime | None = await self._value(conn, "next_run_at", queue=queue)
-        return answer
+        """Return when the next unclaimed job is or was due, or None if there is no such job."""
+        run_at: datetime | None = await self._value(conn, "next_run_at", queue=queue)
+        return run_at

@@ -1,4 +1,4 @@
-"""The client's methods that change queues and single jobs, and say who may."""
+"""Client methods for administration."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .base import Caller
 
 
 class Controlling(Caller):
-    """Changes queues and single jobs, and says who may."""
+    """Manages queues, subscriptions, jobs and access."""
 
     async def create_queue(
         self,
@@ -50,11 +50,12 @@ class Controlling(Caller):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> bool:
-        """Make a queue: True if it is new, False if it was there and stays as it is.
+        """Create a queue. Return False, and change nothing, if it already exists.
 
-        `keep_done` and `keep_dead` of `timedelta.max` keep for ever (PostgreSQL 17 or later).
+        Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely (PostgreSQL 17
+        or later).
         """
-        answer: bool = await self._value(
+        changed: bool = await self._value(
             conn,
             "create_queue",
             queue=queue,
@@ -79,7 +80,7 @@ class Controlling(Caller):
             max_payload=max_payload,
             options=options,
         )
-        return answer
+        return changed
 
     async def alter_queue(
         self,
@@ -108,11 +109,11 @@ class Controlling(Caller):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> bool:
-        """Change a queue's settings for jobs to come; False if nothing changed.
+        """Change a queue's settings for future jobs. Return False if nothing changed.
 
-        `reset` names the settings that go back to their defaults.
+        `reset` lists the settings to restore to their defaults.
         """
-        answer: bool = await self._value(
+        changed: bool = await self._value(
             conn,
             "alter_queue",
             queue=queue,
@@ -138,92 +139,92 @@ class Controlling(Caller):
             reset=reset,
             options=options,
         )
-        return answer
+        return changed
 
     async def pause_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> bool:
-        """Claims find nothing from now on; False if it was paused."""
-        answer: bool = await self._value(conn, "pause_queue", queue=queue)
-        return answer
+        """Pause a queue, so that claims return no jobs. Return False if it was already paused."""
+        changed: bool = await self._value(conn, "pause_queue", queue=queue)
+        return changed
 
     async def resume_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> bool:
-        """End a pause; False if there was none."""
-        answer: bool = await self._value(conn, "resume_queue", queue=queue)
-        return answer
+        """Resume a queue. Return False if it was not paused."""
+        changed: bool = await self._value(conn, "resume_queue", queue=queue)
+        return changed
 
     async def purge_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> int:
-        """Remove every job that does not run; the answer is how many."""
-        answer: int = await self._value(conn, "purge_queue", queue=queue)
-        return answer
+        """Delete a queue's live jobs, except running ones, and return the number deleted."""
+        count: int = await self._value(conn, "purge_queue", queue=queue)
+        return count
 
     async def drop_queue(
         self, queue: str, *, force: bool = False, conn: AsyncJoinable | None = None
     ) -> int:
-        """Remove a queue, with `force` its jobs too; the answer is how many."""
-        answer: int = await self._value(conn, "drop_queue", queue=queue, force=force)
-        return answer
+        """Drop a queue and return the number of jobs deleted. Deleting jobs requires `force`."""
+        count: int = await self._value(conn, "drop_queue", queue=queue, force=force)
+        return count
 
     async def subscribe(
         self, pattern: str, queue: str, *, conn: AsyncJoinable | None = None
     ) -> bool:
-        """Let a queue have a job for what is published under matching topics; False if it has.
+        """Subscribe a queue to a topic pattern. Return False if it was already subscribed.
 
-        Words with dots between: `*` stands for one word, `#` for any number.
+        A pattern consists of dot-separated words. `*` matches one word and `#` matches any number.
         """
-        answer: bool = await self._value(conn, "subscribe", pattern=pattern, queue=queue)
-        return answer
+        changed: bool = await self._value(conn, "subscribe", pattern=pattern, queue=queue)
+        return changed
 
     async def unsubscribe(
         self, pattern: str, queue: str, *, conn: AsyncJoinable | None = None
     ) -> bool:
-        """Take a pattern back from a queue; False if it had it not."""
-        answer: bool = await self._value(conn, "unsubscribe", pattern=pattern, queue=queue)
-        return answer
+        """Remove a subscription. Return False if it did not exist."""
+        changed: bool = await self._value(conn, "unsubscribe", pattern=pattern, queue=queue)
+        return changed
 
     async def cancel(
         self, job_id: int, cascade: bool = False, *, conn: AsyncJoinable | None = None
     ) -> Cancelled:
-        """End a job, also while it runs; one with unfinished children only with `cascade`."""
-        answer: Cancelled = await self._value(conn, "cancel", job_id=job_id, cascade=cascade)
-        return answer
+        """Cancel a job, even a running one. A job with unfinished children requires `cascade`."""
+        outcome: Cancelled = await self._value(conn, "cancel", job_id=job_id, cascade=cascade)
+        return outcome
 
     async def cancel_tree(self, job_id: int, *, conn: AsyncJoinable | None = None) -> int:
-        """End all live jobs of the tree that the job belongs to; the answer is how many."""
-        answer: int = await self._value(conn, "cancel_tree", job_id=job_id)
-        return answer
+        """Cancel all live jobs of the tree that contains the job, and return their number."""
+        count: int = await self._value(conn, "cancel_tree", job_id=job_id)
+        return count
 
     async def pause_children(self, job_id: int, *, conn: AsyncJoinable | None = None) -> int:
-        """Hold back the job's children that do not run; the answer is how many."""
-        answer: int = await self._value(conn, "pause_children", job_id=job_id)
-        return answer
+        """Suspend a job's children, except running ones, and return the number suspended."""
+        count: int = await self._value(conn, "pause_children", job_id=job_id)
+        return count
 
     async def resume_children(self, job_id: int, *, conn: AsyncJoinable | None = None) -> int:
-        """Let the job's suspended children run again; the answer is how many."""
-        answer: int = await self._value(conn, "resume_children", job_id=job_id)
-        return answer
+        """Resume a job's suspended children and return their number."""
+        count: int = await self._value(conn, "resume_children", job_id=job_id)
+        return count
 
     async def promote(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Promoted:
-        """Let a scheduled or retrying job run now."""
-        answer: Promoted = await self._value(conn, "promote", job_id=job_id)
-        return answer
+        """Make a scheduled or retrying job due now."""
+        outcome: Promoted = await self._value(conn, "promote", job_id=job_id)
+        return outcome
 
     async def suspend(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Suspended:
-        """Hold a job back until `resume`."""
-        answer: Suspended = await self._value(conn, "suspend", job_id=job_id)
-        return answer
+        """Prevent a job from being claimed until `resume` is called."""
+        outcome: Suspended = await self._value(conn, "suspend", job_id=job_id)
+        return outcome
 
     async def resume(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Resumed:
-        """Let a suspended job run again."""
-        answer: Resumed = await self._value(conn, "resume", job_id=job_id)
-        return answer
+        """Resume a suspended job."""
+        outcome: Resumed = await self._value(conn, "resume", job_id=job_id)
+        return outcome
 
     async def reprioritize(
         self, job_id: int, priority: int, *, conn: AsyncJoinable | None = None
     ) -> Reprioritized:
-        """Give a job that does not run another priority."""
-        answer: Reprioritized = await self._value(
+        """Change the priority of a job that is not running."""
+        outcome: Reprioritized = await self._value(
             conn, "reprioritize", job_id=job_id, priority=priority
         )
-        return answer
+        return outcome
 
     async def redrive(
         self,
@@ -234,7 +235,7 @@ class Controlling(Caller):
         dry_run: bool = False,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """Bring dead jobs back, all or none: those named, or the first `n` of a queue."""
+        """Requeue dead jobs atomically: either `dead_ids` or the first `n` of `queue`."""
         rows = await self._rows(
             conn, "redrive", dead_ids=dead_ids, queue=queue, n=n, dry_run=dry_run
         )
@@ -248,7 +249,7 @@ class Controlling(Caller):
         dry_run: bool = False,
         conn: AsyncJoinable | None = None,
     ) -> list[Letter]:
-        """Replay dead letters, all or none: each becomes a new job where it died."""
+        """Replay a dead-letter queue atomically, creating new jobs in the original queues."""
         rows = await self._rows(
             conn, "redrive_queue", dead_letter_queue=dead_letter_queue, n=n, dry_run=dry_run
         )
@@ -262,20 +263,20 @@ class Controlling(Caller):
         n: int | None = None,
         conn: AsyncJoinable | None = None,
     ) -> int:
-        """Remove dead jobs for good, all or none; the answer is how many."""
-        answer: int = await self._value(conn, "discard_dead", dead_ids=dead_ids, queue=queue, n=n)
-        return answer
+        """Delete dead jobs atomically and return their number."""
+        count: int = await self._value(conn, "discard_dead", dead_ids=dead_ids, queue=queue, n=n)
+        return count
 
     async def blocked_groups(self, *, conn: AsyncJoinable | None = None) -> list[BlockedGroup]:
-        """The dead jobs that block their group, where the queue's `dead_group` is 'block'."""
+        """Return the dead jobs that block a group, in queues whose `dead_group` is 'block'."""
         return [BlockedGroup(*row) for row in await self._rows(conn, "blocked_groups")]
 
     async def unblock_group(
         self, queue: str, group_key: str, *, conn: AsyncJoinable | None = None
     ) -> int:
-        """Let a group go on; the answer is how many dead jobs blocked it."""
-        answer: int = await self._value(conn, "unblock_group", queue=queue, group_key=group_key)
-        return answer
+        """Unblock a group and return the number of dead jobs that were blocking it."""
+        count: int = await self._value(conn, "unblock_group", queue=queue, group_key=group_key)
+        return count
 
     async def raise_epoch(
         self, at_least: int | None = None, *, conn: AsyncJoinable | None = None
@@ -291,11 +292,11 @@ class Controlling(Caller):
     async def grant_access(
         self, role: str, capability: Capability, *, conn: AsyncJoinable | None = None
     ) -> None:
-        """Let a role produce, work, observe or administer; for the schema's owner only."""
+        """Grant a capability to a role. Only the schema's owner can call this."""
         await self._rows(conn, "grant_access", role=role, capability=capability)
 
     async def revoke_access(
         self, role: str, capability: Capability, *, conn: AsyncJoinable | None = None
     ) -> None:
-        """Take a capability away again."""
+        """Revoke a capability from a role."""
         await self._rows(conn, "revoke_access", role=role, capability=capability)

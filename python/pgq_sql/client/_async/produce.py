@@ -1,4 +1,4 @@
-"""The client's methods that make jobs."""
+"""Client methods for producers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _EMPTY: Mapping[str, object] = {}
 
 
 class Producing(Caller):
-    """Makes jobs."""
+    """Enqueues and publishes jobs."""
 
     async def enqueue(
         self,
@@ -45,17 +45,18 @@ class Producing(Caller):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> Enqueued:
-        """Put one job into a queue. `delay` wins over `run_at`; the payload is any JSON value.
+        """Add a job to a queue. The payload is any JSON value. `delay` overrides `run_at`.
 
-        Jobs of a queue with the same `group_key` run in turn, in the order of enqueue.
+        Jobs with the same queue and `group_key` run in the order in which they were enqueued.
 
-        With `parent_id` it is a child of that job, which runs again when all its children have
-        ended. With `depends_on` it waits until those jobs are done; `on_dead` says what if not.
+        `parent_id` makes the job a child of another job, which runs again after all its children
+        have finished. `depends_on` delays the job until the listed jobs are done. `on_dead` selects
+        what happens if one of them fails.
 
-        While a live job of the queue has the same `dedup_key`, mode 'ignore' keeps that job, and
-        'replace' puts this one in its place unless it runs. With `dedup_for` the key is held for so
-        long, whatever becomes of the job; 'debounce' runs the last one after so long a quiet, or
-        `dedup_max_wait` after the first.
+        If a live job in the queue has the same `dedup_key`, `dedup_mode` 'ignore' keeps the
+        existing job, and 'replace' replaces it unless it is running. `dedup_for` reserves the key
+        for that duration, even after the job finishes. 'debounce' runs the latest job once no
+        duplicate has arrived for `dedup_for`, but no later than `dedup_max_wait` after the first.
         """
         return Enqueued(
             *await self._row(
@@ -115,7 +116,7 @@ class Producing(Caller):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[Outcome]:
-        """Put many jobs into a queue, all or none; the answers are in the order of `payloads`."""
+        """Add several jobs atomically and return their outcomes in the order of `payloads`."""
         rows = await self._rows(
             conn,
             "enqueue_many",
@@ -153,10 +154,11 @@ class Producing(Caller):
         max_depth: int | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[TreeJob]:
-        """Put a job and all its children into their queues, all or none.
+        """Add a job and all its descendants atomically.
 
-        A parent runs when its children have ended: `child_results` tells it how. A tree of more
-        than `max_jobs` (10,000) or `max_depth` levels below its root (50) is refused.
+        A parent runs after its children have finished, and can read their outcomes with
+        `child_results`. A tree is rejected if it has more than `max_jobs` jobs (default 10,000) or
+        more than `max_depth` levels below the root (default 50).
         """
         rows = await self._rows(
             conn,
@@ -186,11 +188,11 @@ class Producing(Caller):
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> int:
-        """Put a job into each queue that has subscribed to the topic; the answer is how many.
+        """Add a job to each queue that subscribes to the topic. Return the number of queues.
 
-        `strict` refuses a topic to which nobody listens. The jobs' headers say the topic.
+        The topic is added to the jobs' headers. `strict` rejects a topic that has no subscribers.
         """
-        answer: int = await self._value(
+        count: int = await self._value(
             conn,
             "publish",
             topic=topic,
@@ -208,4 +210,4 @@ class Producing(Caller):
             strict=strict,
             options=options,
         )
-        return answer
+        return count

@@ -1,4 +1,4 @@
-"""Where a client's connections come from."""
+"""Connection sources: the client's built-in pool, or a pool that the caller provides."""
 
 from __future__ import annotations
 
@@ -15,43 +15,43 @@ from typing import Any, Protocol, TypeAlias
 from psycopg import Connection, Cursor
 from psycopg.pq import TransactionStatus
 
-from ..._db._conninfo import Pool, check_pool, complete, lives, of_pool
+from ..._db._conninfo import Pool, check_pool, complete, lives, pool_conninfo
 from ...errors import InvalidState
 from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[Connection[Any]], AbstractContextManager[object]]
-"""Put around what is asked on a new connection, which may never answer."""
+"""Wraps the setup queries of a new connection, so that a worker can apply a timeout to them."""
 
 
 class OwnConnection(Connection[Any]):
-    """A connection that nobody else uses for calls, which may so share a cursor."""
+    """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
-    calls: Cursor[Any] | None = None
+    cached_cursor: Cursor[Any] | None = None
 
 
 class Connect(Protocol):
-    """Makes connections."""
+    """Opens a connection."""
 
     def __call__(self, guard: Guard, /) -> OwnConnection: ...
 
 
 class Source(Protocol):
-    """Lends connections."""
+    """Provides the connections of a client."""
 
     def connection(self) -> AbstractContextManager[Connection[Any]]:
-        """Lend a connection; it is ours until the context ends."""
+        """Borrow a connection for exclusive use until the context exits."""
         ...
 
     def connect(self, guard: Guard | None = None) -> OwnConnection:
-        """Make another connection to the same database, for the caller to close."""
+        """Open an extra connection to the same database, which the caller must close."""
         ...
 
     def close(self) -> None:
-        """Lend no more."""
+        """Close the connections that this source owns."""
 
 
 def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConnection:
-    """A new autocommit connection."""
+    """Open an autocommit connection."""
     conn = OwnConnection.connect(conninfo, autocommit=True)
     try:
         with guard(conn):
@@ -60,7 +60,7 @@ def open_connection(conninfo: str, guard: Guard = nullcontext) -> OwnConnection:
         conn.close()
         raise
     if session.behind_pooler:
-        # A pooler: what one client prepares on a server's session, another would run by its name.
+        # Clients of a pooler share server sessions, where prepared statement names would collide.
         conn.prepare_threshold = None
     return conn
 
@@ -78,30 +78,30 @@ def open_worker_connection(source: Source, guard: Guard) -> OwnConnection:
 
 
 class OwnConnections:
-    """Autocommit connections, opened when needed and kept for the next call."""
+    """A pool of autocommit connections that are opened on demand."""
 
     def __init__(
-        self, connect: Connect, limit: int, *, waits: bool = True, guard: Guard = nullcontext
+        self, connect: Connect, limit: int, *, blocking: bool = True, guard: Guard = nullcontext
     ) -> None:
         self._connect = connect
         self._guard = guard
         self._limit = limit
-        self._waits = waits
+        self._blocking = blocking
         self._lent = 0
         self._idle: list[Connection[Any]] = []
         self._closed = False
         self._changed = Condition()
-        self._process = os.getpid()
+        self._pid = os.getpid()
 
     @contextmanager
     def connection(self) -> Iterator[Connection[Any]]:
-        conn = self._take()
+        conn = self._acquire()
         try:
             if conn is None:
                 conn = self.connect()
             yield conn
         finally:
-            self._give_back(conn)
+            self._release(conn)
 
     def connect(self, guard: Guard | None = None) -> OwnConnection:
         return self._connect(guard or self._guard)
@@ -113,22 +113,22 @@ class OwnConnections:
         for conn in idle:
             conn.close()
 
-    def _take(self) -> Connection[Any] | None:
-        """An idle connection, or None for leave to make one."""
+    def _acquire(self) -> Connection[Any] | None:
+        """Reserve a slot. Return an idle connection, or None if the caller must open one."""
         with self._changed:
-            if self._process != os.getpid():
-                # A forked child that used its parent's connections would mix up both.
-                self._idle, self._lent, self._process = [], 0, os.getpid()
+            if self._pid != os.getpid():
+                # A forked child must not use the sockets that it shares with its parent.
+                self._idle, self._lent, self._pid = [], 0, os.getpid()
             while self._lent >= self._limit:
-                if not self._waits:
+                if not self._blocking:
                     raise InvalidState(
                         f"all {self._limit} connections of the handlers are in use",
-                        hint="Does one of them hold several transactions at once?",
+                        hint="Check whether a handler opens several transactions at once.",
                     )
                 try:
                     self._changed.wait()
                 except BaseException:
-                    # Whoever was cancelled may have taken the word that was meant for another.
+                    # A cancelled waiter may have consumed a notification, so wake the next waiter.
                     self._changed.notify()
                     raise
             self._lent += 1
@@ -139,7 +139,7 @@ class OwnConnections:
                 conn.close()
         return None
 
-    def _give_back(self, conn: Connection[Any] | None) -> None:
+    def _release(self, conn: Connection[Any] | None) -> None:
         with self._changed:
             self._lent -= 1
             self._changed.notify()
@@ -152,7 +152,7 @@ class OwnConnections:
 
 
 class PoolConnections:
-    """The connections of a pool that the caller made, and closes."""
+    """Borrows from a psycopg pool that the caller opens and closes."""
 
     def __init__(self, pool: Pool) -> None:
         check_pool(pool, "ConnectionPool")
@@ -165,13 +165,13 @@ class PoolConnections:
                 if lives(conn):
                     yield conn
                     return
-                # After a restart of the server all of them are: one failure for each is too many.
+                # A server restart breaks all pooled connections. Skip them without failing a call.
                 conn.close()
 
     def connect(self, guard: Guard | None = None) -> OwnConnection:
-        # Not where one of its connections leads: that may be one of several hosts, which is lost
-        # when another takes over.
-        return open_connection(complete(of_pool(self._pool)), guard or nullcontext)
+        # Use the pool's settings, which may list several hosts. The address of a pooled connection
+        # would be wrong after a failover.
+        return open_connection(complete(pool_conninfo(self._pool)), guard or nullcontext)
 
     def close(self) -> None:
         pass

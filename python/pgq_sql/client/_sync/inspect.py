@@ -1,4 +1,4 @@
-"""The client's methods that look, and keep in order."""
+"""Client methods for inspection and maintenance."""
 
 from __future__ import annotations
 
@@ -14,34 +14,34 @@ from ...models import Child, ChildCount, Finding, JobCount, JobState, QueueState
 from ...words import State
 from .base import Caller, Row
 
-OLDEST = "0001"
+OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""
 
 
-def _kept(row: Row) -> JobState:
+def _job_state(row: Row) -> JobState:
     job = JobState(*row)
-    jitter: Any = job.retry_jitter  # psycopg's Range; we take and give pairs
+    jitter: Any = job.retry_jitter  # a psycopg Range, which the API exposes as a pair
     if jitter is None:
         return job
     return replace(job, retry_jitter=(float(jitter.lower), float(jitter.upper)))
 
 
 class Looking(Caller):
-    """Looks, and keeps in order."""
+    """Inspects jobs, queues and the schema, and runs maintenance."""
 
     def get_job(self, job_id: int, *, conn: Joinable | None = None) -> JobState | None:
-        """The job, live, dead or done; None if there is no such job any more."""
+        """Return a live, dead or done job, or None if it does not exist."""
         rows = self._rows(conn, "get_job", job_id=job_id)
-        return _kept(rows[0]) if rows else None
+        return _job_state(rows[0]) if rows else None
 
     def child_results(self, job_id: int, *, conn: Joinable | None = None) -> list[Child]:
-        """What has become of the job's children, in the order of their ids."""
+        """Return the outcomes of a job's children, ordered by id."""
         return [Child(*row) for row in self._rows(conn, "child_results", job_id=job_id)]
 
     def child_counts(
         self, job_ids: Sequence[int], *, conn: Joinable | None = None
     ) -> list[ChildCount]:
-        """How many children each of the jobs has; those without any are left out."""
+        """Count the children of each job. Jobs without children are omitted."""
         rows = self._rows(conn, "child_counts", job_ids=job_ids)
         return [ChildCount(*row) for row in rows]
 
@@ -56,7 +56,10 @@ class Looking(Caller):
         n: int = 100,
         conn: Joinable | None = None,
     ) -> list[JobState]:
-        """Jobs in id order, from the one after `after` on; `payload_has`: what payloads contain."""
+        """Return up to `n` jobs with ids greater than `after`, ordered by id.
+
+        `payload_has` selects the jobs whose payload contains that value (jsonb `@>`).
+        """
         rows = self._rows(
             conn,
             "list_jobs",
@@ -67,7 +70,7 @@ class Looking(Caller):
             after=after,
             n=n,
         )
-        return [_kept(row) for row in rows]
+        return [_job_state(row) for row in rows]
 
     def count_jobs(
         self,
@@ -76,31 +79,31 @@ class Looking(Caller):
         state: State | None = None,
         conn: Joinable | None = None,
     ) -> list[JobCount]:
-        """Exact numbers by queue and state; reads every job it counts."""
+        """Return exact job counts by queue and state. This reads every job that it counts."""
         return [JobCount(*row) for row in self._rows(conn, "count_jobs", queue=queue, state=state)]
 
     def queue_stats(
         self, queue: str, bound: int = 10000, *, conn: Joinable | None = None
     ) -> QueueState:
-        """The state of a queue; no figure looks at more than `bound` rows."""
+        """Return a queue's statistics. `bound` limits the number of rows read for each count."""
         return QueueState(*self._row(conn, "queue_stats", queue=queue, bound=bound))
 
     def test_routing(self, topic: str, *, conn: Joinable | None = None) -> list[Route]:
-        """Which queues would get a job published under the topic, by which patterns."""
+        """Return the subscriptions that match a topic, without publishing."""
         return [Route(*row) for row in self._rows(conn, "test_routing", topic=topic)]
 
     def doctor(self, *, conn: Joinable | None = None) -> list[Finding]:
-        """What is wrong, or about to be, and what to do; nothing if all is well."""
+        """Run the health checks and return the problems found, each with a hint."""
         return [Finding(*row) for row in self._rows(conn, "doctor")]
 
     def sweep(self, n: int | None = None, *, conn: Joinable | None = None) -> list[Swept]:
-        """Do the upkeep: leases that ran out, expiries, old dead jobs; at most `n` at a time."""
+        """Process expired leases, expired jobs and old dead jobs, at most `n` at a time."""
         return [Swept(*row) for row in self._rows(conn, "sweep", n=n)]
 
     def schema_version(self, *, conn: Joinable | None = None) -> str:
-        """The release of the schema, such as '0001'."""
-        answer: str = self._value(conn, "schema_version")
-        return answer
+        """Return the installed schema release, such as '0001'."""
+        release: str = self._value(conn, "schema_version")
+        return release
 
     def min_client_version(self, *, conn: Joinable | None = None) -> str:
         """Return the oldest package version that the schema supports, such as '0.1.0'.
@@ -116,12 +119,13 @@ class Looking(Caller):
         Accepts every release from 0001 to the package's own. Accepts a later release if its
         `min_client_version` is not greater than the package's version.
         """
-        found, newest = self.schema_version(conn=conn), _releases.path()[-1]
-        if found < OLDEST:
+        installed, newest = self.schema_version(conn=conn), _releases.path()[-1]
+        if installed < OLDEST_RELEASE:
             raise VersionMismatch(
-                f'schema "{self.schema}" is at {found}, this package needs {OLDEST} or later',
+                f'schema "{self.schema}" is at {installed},'
+                f" but this package requires {OLDEST_RELEASE} or later",
                 hint=MIGRATE,
             )
-        if found > newest:
-            require_supported(found, self.min_client_version(conn=conn))
-        return found
+        if installed > newest:
+            require_supported(installed, self.min_client_version(conn=conn))
+        return installed

@@ -1,4 +1,4 @@
-"""The client's methods that let the clock make jobs."""
+"""Client methods for recurring jobs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _EMPTY: Mapping[str, object] = {}
 
 
 class Scheduling(Caller):
-    """Lets the clock make jobs."""
+    """Manages schedules."""
 
     def schedule(
         self,
@@ -42,11 +42,12 @@ class Scheduling(Caller):
         options: Mapping[str, object] | None = None,
         conn: Joinable | None = None,
     ) -> bool:
-        """Make a job at each tick of `cron`, in `timezone`, or of `every`; False if that was so.
+        """Create or replace a schedule. Return False if an identical one already exists.
 
-        A schedule of that name is changed to this one. The job's headers have the tick.
+        The schedule enqueues a job at each tick of `cron` (in `timezone`) or of the interval
+        `every`. The tick is added to the job's headers.
         """
-        answer: bool = self._value(
+        changed: bool = self._value(
             conn,
             "schedule",
             name=name,
@@ -72,22 +73,22 @@ class Scheduling(Caller):
             headers=headers,
             options=options,
         )
-        return answer
+        return changed
 
     def unschedule(self, name: str, *, conn: Joinable | None = None) -> bool:
-        """Remove a schedule; its jobs stay. False if there was none."""
-        answer: bool = self._value(conn, "unschedule", name=name)
-        return answer
+        """Delete a schedule but keep its jobs. Return False if it did not exist."""
+        changed: bool = self._value(conn, "unschedule", name=name)
+        return changed
 
     def pause_schedule(self, name: str, *, conn: Joinable | None = None) -> bool:
-        """It makes no jobs from now on; False if it was paused."""
-        answer: bool = self._value(conn, "pause_schedule", name=name)
-        return answer
+        """Stop a schedule from enqueueing jobs. Return False if it was already paused."""
+        changed: bool = self._value(conn, "pause_schedule", name=name)
+        return changed
 
     def resume_schedule(self, name: str, *, conn: Joinable | None = None) -> bool:
-        """End its pause: it goes on with its next tick. False if there was none."""
-        answer: bool = self._value(conn, "resume_schedule", name=name)
-        return answer
+        """Resume a schedule at its next tick. Return False if it was not paused."""
+        changed: bool = self._value(conn, "resume_schedule", name=name)
+        return changed
 
     def next_runs(
         self,
@@ -99,7 +100,7 @@ class Scheduling(Caller):
         after: datetime | None = None,
         conn: Joinable | None = None,
     ) -> list[datetime]:
-        """When such a schedule would run next: the first 10, or `n`, after now, or `after`."""
+        """Return the first `n` ticks (default 10) that follow `after` (default now)."""
         rows = self._rows(
             conn, "next_runs", cron=cron, every=every, timezone=timezone, n=n, after=after
         )
