@@ -39,6 +39,6 @@ FAULTS: dict[str, tuple[str, list[Change]]] = {
         [redefine("_has_unmet_deps", "return _failed_dependency($1, $2) is not null;")],
     ),
     "the last child lets nobody go": ("stranded", [redefine("_unpark_dependents", "return;")]),
-    "an ack does not look for children": ("lost", [redefine("_requeue_parents", "return '{}';")]),
+    "an ack does not look for children": ("lost", [redefine("_requeue_parents", "return $1;")]),
 }
 """Maps each fault to the violation it causes and the changes that inject it."""
