@@ -1,11 +1,11 @@
-"""Alembic's entry: one transaction, with the schema's own prelude before Alembic's work.
+"""The Alembic environment: runs the prelude, the revisions and the postlude in one transaction.
 
-The prelude (releases/prelude.sql) makes the schema, which Alembic's version table needs, and takes
-the lock that lets one upgrade run at a time, before that table is read.
+The prelude creates the schema that holds Alembic's version table, and takes the migration lock
+before Alembic reads that table.
 
-The database is config.attributes["connection"], a SQLAlchemy connection whose transaction is
-joined, or what PGQ_DSN and libpq's variables say. Its URL never passes through a configuration
-file, so a `%` in a password is safe. Logging is left alone.
+If config.attributes["connection"] is set, the migration joins that SQLAlchemy connection's
+transaction. Otherwise it connects with PGQ_DSN or libpq's variables. The URL never passes through a
+configuration file, so a password can contain `%`. This module does not configure logging.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def offline() -> None:
 
 
 def online() -> None:
-    """Run in the caller's transaction, or in one of our own."""
+    """Run in the caller's transaction, or in a new one."""
     connection: Connection | None = config.attributes.get("connection")
     if connection is None:
         engine = create_engine(
@@ -56,7 +56,7 @@ def online() -> None:
 
 
 def run(**target: Any) -> None:
-    """Do what the command asks for, between prelude and postlude."""
+    """Run the Alembic command between prelude and postlude."""
     reached: list[Collection[str]] = []
     context.configure(
         version_table_schema=schema,
@@ -64,7 +64,7 @@ def run(**target: Any) -> None:
         **target,
     )
     migration = context.get_context()
-    if migration.opts.get("dont_mutate"):  # `alembic current` only looks
+    if migration.opts.get("dont_mutate"):  # `alembic current` is read-only
         context.run_migrations()
         return
     with context.begin_transaction():
@@ -86,12 +86,12 @@ def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:
     found = ", ".join(sorted(heads)) or BASE
     if migration.opts["fn"].__name__ == "upgrade":
         return _install.is_newer(partial(execute, migration), schema, found)
-    _install.refuse_unknown(found, schema)
+    _install.reject_unknown(found, schema)
     return False
 
 
 def prelude(migration: MigrationContext) -> None:
-    """Say what stands in the way in one line, as Alembic does with its own errors."""
+    """Run the prelude, and report a failure in one line as Alembic does."""
     try:
         for statement in _install.prelude(schema):
             execute(migration, statement)

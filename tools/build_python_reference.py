@@ -1,8 +1,4 @@
-"""Write docs/reference/python.md from the package: `make reference`.
-
-Names, signatures and meanings are those of the code, so the page says what the code says; and a
-change of what callers rely on shows in the page's diff.
-"""
+"""Generate docs/reference/python.md from the package's signatures and docstrings."""
 
 from __future__ import annotations
 
@@ -21,15 +17,15 @@ from typing import Any, Literal, get_args, get_origin
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs" / "reference" / "python.md"
-MEND = "make reference"
+FIX = "make reference"
 WIDTH = 96
 
 HEAD = """\
 <!-- Written by tools/build_python_reference.py: edit the docstrings, then `make reference`. -->
 # Python reference
 
-What each call does is said in full in the [SQL reference](sql.md), under the same name. What is not
-on this page is not for callers, and may change at any time. Types are written as in the code.
+The [SQL reference](sql.md) describes each call in full, under the same name. Names that are not on
+this page are private and can change in any release.
 
 """
 
@@ -39,21 +35,21 @@ MODULES = (
     "pgq_sql.metrics",
     "pgq_sql.tracing",
 )
-"""Beside `pgq_sql` itself, which has sections of its own."""
+"""The public modules other than `pgq_sql` itself."""
 
 PARTS = {
-    "Producing": "Make jobs",
-    "Scheduling": "Make jobs by the clock",
-    "Consuming": "Take jobs and settle them",
-    "Controlling": "Change queues and jobs",
-    "Looking": "Look, and keep in order",
-    "Caller": "Close",
+    "produce": "Enqueue jobs",
+    "schedules": "Schedules",
+    "consume": "Claim and settle jobs",
+    "control": "Manage queues and jobs",
+    "inspect": "Inspection and maintenance",
+    "base": "Close",
 }
-"""The classes that a client is made of."""
+"""The section title for each module that defines a base class of the client."""
 
 
 def public(module: ModuleType) -> dict[str, Any]:
-    """What a module offers, in its order."""
+    """Return the public names of a module, in order."""
     if hasattr(module, "__all__"):
         return {name: getattr(module, name) for name in module.__all__}
     return {
@@ -65,24 +61,24 @@ def public(module: ModuleType) -> dict[str, Any]:
 
 
 def render() -> str:
-    """The page."""
+    """Return the text of the page."""
     package = importlib.import_module("pgq_sql")
     everything = public(package)
     offered = {name: value for name, value in everything.items() if isinstance(value, type)}
     aliases = [name for name in everything if name not in offered]
-    answers = [one for one in offered.values() if one.__module__ == "pgq_sql.models"]
+    results = [one for one in offered.values() if one.__module__ == "pgq_sql.models"]
     errors = [one for one in offered.values() if issubclass(one, package.PgqError)]
     clients = [package.Client, package.AsyncClient]
     modules = [importlib.import_module(name) for name in MODULES]
     known = {*offered.values(), *(v for module in modules for v in public(module).values())}
     parts = [HEAD, "## Clients\n", *_clients(package.Client, package.AsyncClient)]
     parts.append("\n## Workers\n")
-    rest = [one for one in offered.values() if one not in [*answers, *errors, *clients]]
+    rest = [one for one in offered.values() if one not in [*results, *errors, *clients]]
     for one in sorted(rest, key=_place):
         parts += _class(one, known)
     parts += ["\n## Types of arguments\n", *_aliases(aliases)]
-    parts.append("\n## Answers\n\nFrozen; their fields are the columns of the SQL function.\n")
-    for one in sorted(answers, key=_place):
+    parts.append("\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n")
+    for one in sorted(results, key=_place):
         parts += _class(one, known)
     parts += ["\n## Errors\n", *_errors(errors)]
     for module in modules:
@@ -91,12 +87,12 @@ def render() -> str:
             parts += _class(value, known) if isinstance(value, type) else [_function(value)]
         if module.__name__ == "pgq_sql.testing":
             parts += _fixtures()
-    parts += ["\n## Words\n", *_words()]
+    parts += ["\n## Literal types\n", *_words()]
     return "".join(parts)
 
 
 def _aliases(names: list[str]) -> Iterator[str]:
-    """What stands for several types: where it is defined says what it is for."""
+    """Yield a section for each type alias, from the docstring below its definition."""
     for name in names:
         for path in sorted((ROOT / "python" / "pgq_sql").rglob("_*.py")):
             body = ast.parse(path.read_text()).body
@@ -110,14 +106,14 @@ def _clients(client: Any, twin: Any) -> Iterator[str]:
     for one in (client, twin):
         yield f"\n### {one.__name__}\n\n{_code(one.__name__, one.__init__)}\n{_doc(one)}\n"
     for name, title in PARTS.items():
-        (part,) = (base for base in client.__mro__ if base.__name__ == name)
+        (part,) = (base for base in client.__mro__ if base.__module__.endswith(f".{name}"))
         yield f"\n### {title}\n"
         for function in _own(part).values():
             yield _function(function, level=4)
 
 
 def _class(one: type, known: set[Any]) -> Iterator[str]:
-    """A class: what it is made with, its fields, its properties and methods."""
+    """Yield the section of a class: constructor, fields, properties and methods."""
     shown_above = {above for base in one.__mro__[1:] if base in known for above in base.__mro__}
     own = [base for base in one.__mro__ if base not in shown_above and _ours(base)]
     nearest = [base.__name__ for base in one.__mro__[1:] if base in known][:1]
@@ -137,7 +133,7 @@ def _class(one: type, known: set[Any]) -> Iterator[str]:
                 items = re.sub(r"(\w+\.)+(?=\w)", "", str(base))
                 yield f"\nIt is a `{items}`.\n"
         if nearest:
-            yield f"\nAll else is as in `{nearest[0]}`.\n"
+            yield f"\nInherits its other members from `{nearest[0]}`.\n"
     for name, member in members.items():
         if isinstance(member, property):
             assert member.fget is not None
@@ -152,7 +148,7 @@ def _ours(one: type) -> bool:
 
 
 def _place(one: type) -> tuple[bool, str, int]:
-    """Public modules first, and all as in the source."""
+    """Sort by module, public ones first, and then by line."""
     module = one.__module__
     return "._" in module, module, inspect.getsourcelines(one)[1]
 
@@ -186,7 +182,7 @@ def _fields(one: Any, nearest: list[str], shown_above: set[type]) -> Iterator[st
 
 
 def _notes(one: type) -> dict[str, str]:
-    """The texts below the fields of a class and of its bases."""
+    """Return the docstrings of the fields of a class and of its bases."""
     found: dict[str, str] = {}
     for base in reversed(one.__mro__):
         if not _ours(base):
@@ -206,7 +202,7 @@ def _function(function: Callable[..., Any], prefix: str = "", level: int = 3) ->
 
 
 def _code(name: str, function: Callable[..., Any]) -> str:
-    """The signature, in lines that fit."""
+    """Return the signature as a code block, wrapped if necessary."""
     signature = inspect.signature(function)
     parts, star = [], False
     for one in signature.parameters.values():
@@ -219,22 +215,22 @@ def _code(name: str, function: Callable[..., Any]) -> str:
         default = "" if one.default is one.empty else f" = {one.default!r}"
         stars = "*" * ((one.kind is one.VAR_POSITIONAL) + 2 * (one.kind is one.VAR_KEYWORD))
         parts.append(f"{stars}{one.name}{kind}{default}")
-    answer = ""
+    returns = ""
     if function.__name__ != "__init__":
-        answer = f" -> {_answer(function, signature.return_annotation)}"
-    line = f"{name}({', '.join(parts)}){answer}"
+        returns = f" -> {_return_type(function, signature.return_annotation)}"
+    line = f"{name}({', '.join(parts)}){returns}"
     if inspect.iscoroutinefunction(function):
         line = f"await {line}"
     if len(line) > WIDTH:
         lines = "".join(f"    {part},\n" for part in parts)
-        line = f"{line.partition('(')[0]}(\n{lines}){answer}"
+        line = f"{line.partition('(')[0]}(\n{lines}){returns}"
     return f"```python\n{line}\n```\n"
 
 
-def _answer(function: Callable[..., Any], annotation: object) -> str:
+def _return_type(function: Callable[..., Any], annotation: object) -> str:
     text = _annotation(annotation)
     if hasattr(function, "__wrapped__"):
-        # Made by contextlib: who calls it writes `with`.
+        # contextlib has wrapped the generator in a context manager.
         return re.sub(r"^(Async)?Iterator\[", r"\1ContextManager[", text)
     return text
 
@@ -270,19 +266,19 @@ def _fixtures() -> Iterator[str]:
 
 
 def _words() -> Iterator[str]:
-    yield "\nThe types that stand for a few words, in `pgq_sql.words`.\n"
-    yield "\n| type | words |\n|---|---|\n"
+    yield "\nThese are defined in `pgq_sql.words`.\n"
+    yield "\n| type | values |\n|---|---|\n"
     for name, value in vars(importlib.import_module("pgq_sql.words")).items():
         if get_origin(value) is Literal:
             yield f"| {name} | {', '.join(f'`{word}`' for word in get_args(value))} |\n"
 
 
 def main(arguments: list[str]) -> int:
-    """Write the page, or with --check say whether it is fresh."""
+    """Write the page, or with --check fail if it is out of date."""
     page = render()
     if "--check" in arguments:
         if not PAGE.exists() or PAGE.read_text() != page:
-            print(f"{PAGE.relative_to(ROOT)} is stale\nmend: {MEND}")
+            print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")
             return 1
         return 0
     PAGE.write_text(page)

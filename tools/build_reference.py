@@ -1,7 +1,6 @@
-"""Write docs/reference/sql.md from the catalog of an installed schema: `make reference`.
+"""Generate docs/reference/sql.md from the catalog of an installed schema.
 
-What a function is called, takes and answers is read from PostgreSQL, what it means from its
-COMMENT, who may call it from the access matrix. So the page says what the schema says.
+Descriptions come from COMMENT ON, and capabilities from _capabilities().
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from typing import TYPE_CHECKING
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs" / "reference" / "sql.md"
-MEND = "make reference"
+FIX = "make reference"
 
 if TYPE_CHECKING:
     from psycopg import Connection
@@ -24,7 +23,7 @@ HEAD = """\
 
 Call functions by their qualified names, with named arguments. `null` for an option means its
 default.
-Errors have the SQLSTATEs of [the error table](../../sql/README.md#errors).
+Errors have the SQLSTATEs of [the error table](errors.md).
 
 """
 
@@ -53,14 +52,14 @@ order by c.relname
 
 
 def render(conn: Connection[tuple[object, ...]]) -> str:
-    """The page, from a database with the schema pgq_sql."""
+    """Return the text of the page."""
     parts = [HEAD, "## Functions\n"]
     for name, arguments, result, comment, capability in conn.execute(FUNCTIONS):
         given = _split(str(arguments))
-        answered = [part.removeprefix("OUT ") for part in given if part.startswith("OUT ")]
+        outputs = [part.removeprefix("OUT ") for part in given if part.startswith("OUT ")]
         taken = [part for part in given if not part.startswith("OUT ")]
-        answer = f"({', '.join(answered)})" if answered else str(result)
-        call = f"{name}({_lines(taken)})\nreturns {answer}"
+        returns = f"({', '.join(outputs)})" if outputs else str(result)
+        call = f"{name}({_lines(taken)})\nreturns {returns}"
         parts.append(f"\n### {name}\n\n{comment}\n\n```sql\n{_plain(call)}\n```\n")
         parts.append(f"\nMay call it: {capability}.\n")
     parts.append("\n## Row types\n")
@@ -75,7 +74,7 @@ def _relations(conn: Connection[tuple[object, ...]], kind: str) -> list[str]:
     for name, comment, capability, columns in conn.execute(RELATIONS, [[kind]]):
         assert isinstance(columns, list)
         rows = "".join(f"| {c} | {_plain(t)} | {d} |\n" for c, t, d in columns)
-        allowed = f" May read it: {capability}." if capability else ""
+        allowed = f" Capability: {capability}." if capability else ""
         parts.append(f"\n### {name}\n\n{comment}{allowed}\n\n")
         parts.append(f"| column | type | meaning |\n|---|---|---|\n{rows}")
     return parts
@@ -107,7 +106,7 @@ def _plain(text: str) -> str:
 
 
 def main(arguments: list[str]) -> int:
-    """Write the page, or with --check say whether it is fresh."""
+    """Write the page, or with --check fail if it is out of date."""
     sys.path.insert(0, str(ROOT / "tests"))
     import psycopg
 
@@ -123,7 +122,7 @@ def main(arguments: list[str]) -> int:
         server.close()
     if "--check" in arguments:
         if not PAGE.exists() or PAGE.read_text() != page:
-            print(f"{PAGE.relative_to(ROOT)} is stale\nmend: {MEND}")
+            print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")
             return 1
         return 0
     PAGE.write_text(page)

@@ -1,4 +1,4 @@
-"""Write python/pgq_sql/client/_sync from _async; --check only says whether it is fresh."""
+"""Generate client/_sync from client/_async, or with --check fail if it is out of date."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parents[1]
 PACKAGE = ROOT / "python" / "pgq_sql" / "client"
 SOURCE, TARGET = PACKAGE / "_async", PACKAGE / "_sync"
 
-# What is not simply the name without Async, as unasync knows it.
+# Replacements in addition to unasync's defaults.
 NAMES = {
     "AbstractAsyncContextManager": "AbstractContextManager",
     "AsyncConnection": "Connection",
@@ -32,7 +32,7 @@ TITLES = {
 
 
 def written(source: Path, folder: Path) -> dict[str, str]:
-    """The files as they should be, by name."""
+    """Return the text of each generated file, by name."""
     copy = folder / "_async"
     copy.mkdir()
     for path in source.glob("*.py"):
@@ -57,7 +57,7 @@ def written(source: Path, folder: Path) -> dict[str, str]:
 
 
 def main(arguments: list[str]) -> int:
-    """Write the files, or tell which are stale."""
+    """Write the files, or with --check list those that are out of date."""
     with tempfile.TemporaryDirectory() as folder:
         texts = written(SOURCE, Path(folder))
     there = {path.name: path.read_text() for path in TARGET.glob("*.py")}

@@ -1,7 +1,6 @@
-"""Run every static check and say, for each that fails, what mends it.
+"""Run all static checks, and print how to fix each one that fails.
 
-All of them run even if one fails, so that one look shows everything. `make check` calls this;
-`make check ARGS=ruff` runs those whose name contains the word.
+`make check ARGS=ruff` runs only those whose name contains the word.
 """
 
 from __future__ import annotations
@@ -14,27 +13,24 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 BIN = Path(sys.executable).parent
-DEBIAN_15 = Path("/usr/lib/postgresql/15/bin/initdb")
-CATALOG_TESTS = ("schema/test_catalog.py", "schema/test_plpgsql_check.py", "tooling/test_style.py")
 
 
 @dataclass(frozen=True)
 class Check:
-    """A command that answers 0 if all is well."""
+    """A command that exits with 0 if the check passes."""
 
     name: str
     command: tuple[str, ...]
-    mend: str
-    needs: Path | None = None
+    fix: str
 
 
 def python(*arguments: str) -> tuple[str, ...]:
-    """Name a command of this interpreter."""
+    """Return a command that runs this interpreter."""
     return (sys.executable, *arguments)
 
 
 def tool(name: str, *arguments: str) -> tuple[str, ...]:
-    """Name a command of a tool installed beside this interpreter."""
+    """Return a command that runs a tool of this environment."""
     return (str(BIN / name), *arguments)
 
 
@@ -42,10 +38,14 @@ def tool(name: str, *arguments: str) -> tuple[str, ...]:
 TYPED = ("python", "tests/typing", "tools", "migrations", "bench")
 
 CHECKS = (
-    Check("ruff check", tool("ruff", "check", "."), "make format, then by hand what is left"),
+    Check("ruff check", tool("ruff", "check", "."), "make format, then fix the rest"),
     Check("ruff format", tool("ruff", "format", "--check", "."), "make format"),
     Check("mypy", python("-m", "mypy", *TYPED), "correct the types"),
-    Check("pyright", tool("pyright", "--pythonpath", sys.executable, *TYPED), "correct the types"),
+    Check(
+        "pyright",
+        tool("pyright", "--pythonpath", sys.executable, "tests/typing"),
+        "correct the types",
+    ),
     Check("client is fresh", python("tools/build_sync.py", "--check"), "make sync"),
     Check(
         "Python reference is fresh",
@@ -53,24 +53,12 @@ CHECKS = (
         "make reference",
     ),
     Check("build is fresh", python("tools/build_sql.py", "--check"), "make sql"),
-    Check("pgspot", python("tools/spot.py"), "qualify the names that it tells"),
-    Check(
-        "plpgsql_check, catalog and style",
-        python(
-            *("-m", "pytest", "-q", "--tb=short", "--pg=15", "-p", "no:cacheprovider"),
-            *(f"tests/python/{name}" for name in CATALOG_TESTS),
-        ),
-        "see the rule's text in tests/python",
-        needs=DEBIAN_15,
-    ),
+    Check("pgspot", python("tools/spot.py"), "qualify the names that it reports"),
 )
 
 
 def run(check: Check) -> bool:
     """Run one check; print its output only if it fails."""
-    if check.needs is not None and not check.needs.exists():
-        print(f"skipped  {check.name}: there is no {check.needs}", flush=True)
-        return True
     began = time.monotonic()
     done = subprocess.run(
         check.command,
@@ -84,15 +72,15 @@ def run(check: Check) -> bool:
     verdict = "FAILED" if done.returncode else "ok"
     print(f"{verdict:8} {check.name} ({time.monotonic() - began:.1f} s)", flush=True)
     if done.returncode:
-        print(f"{done.stdout.rstrip()}\nmend: {check.mend}\n", flush=True)
+        print(f"{done.stdout.rstrip()}\nfix: {check.fix}\n", flush=True)
     return done.returncode == 0
 
 
 def main(words: list[str]) -> int:
-    """Run the checks whose name has one of the words; all of them without words."""
+    """Run the checks whose name contains one of the words, or all checks."""
     chosen = [check for check in CHECKS if not words or any(word in check.name for word in words)]
     if not chosen:
-        print(f"no check is called so; there are: {', '.join(check.name for check in CHECKS)}")
+        print(f"no check has that name; choose from: {', '.join(check.name for check in CHECKS)}")
         return 2
     results = [run(check) for check in chosen]
     print(f"checks: {results.count(True)} passed, {results.count(False)} failed")

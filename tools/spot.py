@@ -1,16 +1,13 @@
-"""Run pgspot over the release that sql/ makes, for the default schema. Nothing is ignored.
+"""Run pgspot on the SQL sources, without ignoring any finding.
 
-pgspot reads text, so what the installer settles at run time is written out for it:
+pgspot reads plain text, so this tool first substitutes what the installer determines at run time.
+`set search_path from current` becomes the actual path. A `return …` body, which pgspot cannot
+parse, becomes a quoted one. A variable of one of our row types becomes a record, because pgspot
+does not know its fields.
 
-* `set search_path from current` becomes the path that the installer has set by then, since
-  pgspot accepts a path only if it sees one;
-* a body in SQL (`return …`), which pgspot cannot read, becomes a quoted one with that path: the one
-  it is parsed under when it is created;
-* a variable of a row type of ours becomes a record: pgspot does not know the type and holds an
-  assignment to one field of it for a mistake;
-* created functions and views get their schema, the first of that path. Without it pgspot
-  holds `create or replace` for unsafe: somebody might have put a function there before. Here
-  nobody can: the prelude refuses a schema in which anyone but the owner may create.
+Functions and views get a schema name. Otherwise pgspot reports `create or replace` as unsafe,
+because another role might have created the function first. The prelude rules that out: it rejects a
+schema in which other roles can create objects.
 """
 
 from __future__ import annotations
@@ -51,7 +48,7 @@ def rendered() -> str:
 
 
 def spot(sql: str) -> subprocess.CompletedProcess[str]:
-    """Let pgspot read it; the answer's code is 0 if it found nothing."""
+    """Run pgspot, which exits with 0 if it finds nothing."""
     with tempfile.NamedTemporaryFile("w", suffix=".sql") as file:
         file.write(sql)
         file.flush()
@@ -65,11 +62,11 @@ def spot(sql: str) -> subprocess.CompletedProcess[str]:
 
 
 def main() -> int:
-    """Run pgspot on the newest release, and on it with a planted fault."""
+    """Check the sources, and verify that pgspot detects an injected fault."""
     sql = rendered()
-    # The check of the check: the same text with one path taken away must not pass.
-    planted = spot(sql.replace(f"set search_path = {PATH}\n", "", 1))
-    if planted.returncode == 0:
+    # The same text without one search_path setting must fail.
+    faulty = spot(sql.replace(f"set search_path = {PATH}\n", "", 1))
+    if faulty.returncode == 0:
         print("pgspot overlooked a function without search_path")
         return 1
     done = spot(sql)

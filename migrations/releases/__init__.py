@@ -1,1 +1,1 @@
-"""SQL of each release, and what all upgrades begin and end with."""
+"""The SQL of each release, and the statements that all migrations share."""

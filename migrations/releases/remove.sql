@@ -1,4 +1,4 @@
--- After a downgrade to base: the ledger and the schema go too, unless others' objects are in it.
+-- Ends a downgrade to base: drops the version table, and the schema unless it has other objects.
 do $$
 declare
   target constant text := current_setting('pgq_install.schema');

@@ -11,7 +11,7 @@ A revision of the application pins a release:
     def downgrade() -> None:
         pgq_sql.alembic.downgrade(op)
 
-A later one goes on from there, with `upgrade(op, to="0002", from_="0001")` and
+A later revision continues with `upgrade(op, to="0002", from_="0001")` and
 `downgrade(op, to="0001", from_="0002")`. The application keeps its one line of revisions and its
 one head. Works online with psycopg, psycopg2 and asyncpg, and offline with `--sql`.
 
@@ -34,16 +34,16 @@ __all__ = ["InstallError", "configure", "downgrade", "include_name", "upgrade"]
 
 
 class Operations(Protocol):
-    """What is used of `alembic.op`."""
+    """The part of `alembic.op` that this module uses."""
 
     def get_context(self) -> Any: ...
 
 
 def upgrade(op: Operations, to: str, *, from_: str | None = None, schema: str = SCHEMA) -> None:
-    """Bring the schema to release `to`; if it is there already, or further, leave it.
+    """Upgrade the schema to release `to`, unless it is already at that or a later one.
 
-    Online the database says where to start. Offline `from_` does (default: nothing is there),
-    and the SQL refuses to run on anything else.
+    Online, the upgrade starts at the installed release. Offline, it starts at `from_` (default: no
+    schema), and the script rejects any other release.
     """
     choose = partial(at_least, resolve(to))
     context = op.get_context()
@@ -56,10 +56,10 @@ def upgrade(op: Operations, to: str, *, from_: str | None = None, schema: str = 
 def downgrade(
     op: Operations, to: str = BASE, *, from_: str | None = None, schema: str = SCHEMA
 ) -> None:
-    """Bring the schema back to release `to`, by default to nothing; if it is there, leave it.
+    """Downgrade the schema to release `to`; the default removes the schema.
 
-    Online the database says where to start. Offline `from_` does (default: the release after
-    `to`), and the SQL refuses to run on anything else.
+    Online, the downgrade starts at the installed release. Offline, it starts at `from_` (default:
+    the release after `to`), and the script rejects any other release.
     """
     choose = partial(at_most, resolve(to))
     _change(op.get_context(), schema, resolve(from_) if from_ else after(to), choose)
@@ -97,9 +97,9 @@ def _uses_default_version_table(options: Mapping[str, Any]) -> bool:
 
 
 def execute(context: Any, statement: str) -> Any:
-    """Run a statement through Alembic exactly as it is written, or print it so.
+    """Run or print a statement verbatim.
 
-    `op.execute` would take `:name`, a JSON `{"a":1}` and every `%` in a function's body for
+    `op.execute` would treat `:name`, the JSON `{"a":1}` and every `%` in a function body as
     parameters.
     """
     if context.as_sql:

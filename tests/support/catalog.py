@@ -1,8 +1,7 @@
-"""A schema as the catalog sees it, in a form that can be compared.
+"""Reads a schema from the catalog in a form that can be compared.
 
-`read` answers everything that makes two installations differ for somebody: definitions, bodies,
-settings, privileges, owners, comments, and the ledger. Names of the schema and of its owner are
-replaced, object ids never appear. `leftovers` is what a whole database holds beyond a new one.
+The result has definitions, settings, privileges, owners, comments and the recorded release. It
+contains no OIDs, and placeholders replace the names of the schema and its owner.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from psycopg import sql
 Connection = psycopg.Connection[Any]
 Catalog = dict[str, Any]
 
-# Each answers rows of a key and a value. pg_attver is where some servers count a column's changes.
+# Each query returns (key, value) rows. Some servers count a column's changes in pg_attver.
 SECTIONS: dict[str, LiteralString] = {
     "schema": """
         select 'schema', jsonb_build_object('owner', pg_get_userbyid(nspowner),
@@ -111,9 +110,9 @@ SECTIONS: dict[str, LiteralString] = {
 
 
 def read(conn: Connection, schema: str = "pgq_sql") -> Catalog:
-    """Everything about a schema by section and name; empty if there is none."""
+    """Return a schema's objects by section and name, or {} if the schema does not exist."""
     with conn.transaction(force_rollback=True):
-        # With this alone, names in the schema come out bare and all others qualified.
+        # Names in the schema are then printed unqualified, and all others qualified.
         conn.execute(sql.SQL("set local search_path = {}").format(sql.Identifier(schema)))
         found = conn.execute(
             "select oid, quote_ident(nspname), pg_get_userbyid(nspowner)"
@@ -128,14 +127,14 @@ def read(conn: Connection, schema: str = "pgq_sql") -> Catalog:
             rows = conn.execute(query, {"schema": oid}).fetchall()
             catalog[section] = {key: _general(value, name, owner) for key, value in sorted(rows)}
             assert len(catalog[section]) == len(rows), f"a key in {section} is not unique"
-        ledger = sql.SQL("select version_num from {}.alembic_version order by 1")
-        rows = conn.execute(ledger.format(sql.Identifier(schema))).fetchall()
-        catalog["ledger"] = [release for (release,) in rows]
+        version_table = sql.SQL("select version_num from {}.alembic_version order by 1")
+        rows = conn.execute(version_table.format(sql.Identifier(schema))).fetchall()
+        catalog["version_table"] = [release for (release,) in rows]
         return catalog
 
 
 def _general(value: Any, schema: str, owner: str) -> Any:
-    """The same for every schema name and owner. Only these places can hold them."""
+    """Replace the names of the schema and its owner with placeholders."""
     if isinstance(value, dict):
         if "owner" in value:
             value["owner"] = value["owner"].replace(owner, "<owner>")
@@ -147,7 +146,7 @@ def _general(value: Any, schema: str, owner: str) -> Any:
 
 
 def leftovers(conn: Connection) -> dict[str, list[str]]:
-    """By catalog, what a database holds that a new one does not."""
+    """Return the objects that a new database would not have, by catalog."""
     catalogs = conn.execute(
         "select c.oid::regclass::text from pg_class c join pg_attribute a on attrelid = c.oid"
         " where relnamespace = 'pg_catalog'::regnamespace and relkind = 'r' and not relisshared"

@@ -28,7 +28,7 @@ ODD = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'
 
 @dataclass(frozen=True)
 class Done:
-    """How a command ended."""
+    """The exit code and output of a command."""
 
     code: int
     out: str
@@ -86,7 +86,7 @@ def _checked(command, done, fails):
 
 
 def psql(dsn: str, *arguments: str | Path, text: str | None = None, fails: bool = False) -> Done:
-    """The psql at hand; a script in `text` stops at its first error."""
+    """Run psql. A script in `text` stops at its first error."""
     program = servers.psql()
     assert program is not None
     return run(
@@ -207,11 +207,10 @@ WAYS = {
         partial(_migrate_application, "none"),
     ),
 }
-"""By name."""
 
 
 def application(folder: Path, schema: str, driver: str) -> Path:
-    """An application with Alembic migrations of its own; the second of three makes the queue."""
+    """Create an Alembic project with three revisions; the second installs the queue."""
     folder = folder / "application"
     if folder.exists():
         return folder
@@ -219,7 +218,7 @@ def application(folder: Path, schema: str, driver: str) -> Path:
     for number, up, down in (
         (1, 'op.create_table("app_before", sa.Column("id", sa.Integer))',
          'op.drop_table("app_before")'),
-        # Its own tables before and after in one revision: they stay where the application wants.
+        # A table created after the queue in the same revision belongs in the application's schema.
         (2, f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", schema={schema!r})\n'
             '    op.create_table("app_after", sa.Column("id", sa.Integer))',
          f'pgq_sql.alembic.downgrade(op, from_="{NEWEST}", schema={schema!r})\n'
@@ -262,7 +261,7 @@ def revision(folder: Path, name: str, before: str | None, up: str, down: str = "
     )
 
 
-# What Alembic's own templates do, in short.
+# A short form of Alembic's env.py templates.
 ENV = """\
 import asyncio
 import os

@@ -1,6 +1,6 @@
-"""Copies a queue in the middle of its life with pg_dump, and sees whether it goes on.
+"""Copies a queue that is in use with pg_dump, and checks that the copy works.
 
-All is done as roles that an application has: the owner of the schema, and a worker.
+The checks run as ordinary roles: the owner of the schema and a worker.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ select enqueue('q', '"one"', group_key => 'g'), enqueue('q', '"two"', group_key 
 select enqueue('limited', '"a"'), enqueue('limited', '"b"');
 select enqueue_tree('{"queue": "q", "payload": "parent", "children": [{"payload": "child"}]}');
 """
-"""Something of everything that is kept."""
+"""Creates one example of each kind of stored data."""
 
 CLAIM = "select payload, job_id, token from pgq_sql.claim(%s, 'w', 100)"
 VIEWS = ("queues", "subscriptions", "dedup_keys", "schedules", "all_jobs")
@@ -55,16 +55,16 @@ Lease = tuple[int, int]
 
 @dataclass(frozen=True)
 class Before:
-    """What somebody knows who was there before the dump."""
+    """The state that a client remembers from before the dump."""
 
     leases: dict[str, Lease]
-    """What a worker holds: job and token by payload."""
+    """A worker's (job id, token) pairs, by payload."""
     highest: int
-    """The last id that was given."""
+    """The highest job id."""
 
 
 def live(conn: Connection, worker: str) -> Before:
-    """Have something of everything in a new installation, and jobs under a lease."""
+    """Fill a new installation with sample data, and lease some jobs."""
     conn.execute("set search_path = pgq_sql")
     conn.execute(LIFE.encode())
     conn.execute("select grant_access(%s, 'worker')", [worker])
@@ -87,7 +87,7 @@ def claim(conn: Connection, queue: str) -> dict[str, Lease]:
 
 
 def programs(choice: Choice) -> Path | None:
-    """Where pg_dump is for a server; for one that runs elsewhere, the one on PATH."""
+    """Return the folder of a server's pg_dump; for an external server, the one on PATH."""
     if choice.bindir is not None:
         return choice.bindir
     found = shutil.which("pg_dump")
@@ -95,10 +95,7 @@ def programs(choice: Choice) -> Path | None:
 
 
 def copy(source: str, target: str, form: Form, dumps: Path, restores: Path, *options: str) -> None:
-    """Dump one database and restore it into another, which is empty; any message is an error.
-
-    The options are pg_dump's.
-    """
+    """Dump a database with pg_dump's `options` and restore it. Any message counts as an error."""
     with tempfile.TemporaryDirectory(prefix="pgq-dump-") as folder:
         file = Path(folder) / "dump"
         _run(dumps / "pg_dump", f"--format={form}", f"--file={file}", *options, source)
@@ -116,7 +113,7 @@ def _run(*command: str | Path) -> None:
 
 
 def move(old: Server, dumps: Path, new: Server, restores: Path) -> None:
-    """From one server to another. Its own pg_dump knows best what a server keeps in its catalog."""
+    """Copy a queue to another server, using the old server's pg_dump."""
     worker, password = old.create_role()
     with new.admin() as admin:
         for role in (old.owner, worker):
@@ -148,7 +145,7 @@ def move(old: Server, dumps: Path, new: Server, restores: Path) -> None:
 
 
 def same_rows(restored: Connection, conn: Connection) -> None:
-    """The views show the same."""
+    """Assert that the views of two databases return the same rows."""
     for view in VIEWS:
         query = f"select to_jsonb(v) from pgq_sql.{view} v order by to_jsonb(v)".encode()
         found = restored.execute(query).fetchall()
@@ -157,7 +154,7 @@ def same_rows(restored: Connection, conn: Connection) -> None:
 
 
 def goes_on(conn: Connection, worker: str, before: Before) -> None:
-    """What was begun can be ended, what was to come comes, and no id or token comes twice."""
+    """Assert that leases settle, pending jobs run, and no id or token is issued twice."""
     conn.execute("set search_path = pgq_sql")
     assert conn.execute("select * from doctor()").fetchall() == []
     with psycopg.connect(worker, autocommit=True) as held:

@@ -1,4 +1,4 @@
-"""Installing, upgrading and removing the schema: the one script behind all ways of doing it."""
+"""Installs, upgrades and removes the schema. Every install method uses these statements."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from ._versions import require_supported
 SCHEMA = "pgq_sql"
 HEAD = "head"
 
-# Alembic's own definition, so that Alembic can take over from any other way.
-LEDGER = """\
+# Alembic's own definition, so that Alembic can continue from any other install method.
+VERSION_TABLE = """\
 create table alembic_version (
   version_num varchar(32) not null,
   constraint alembic_version_pkc primary key (version_num)
@@ -31,16 +31,16 @@ create table alembic_version (
 READ_COMMITTED = "set transaction isolation level read committed;"
 
 CONNECT_TIMEOUT = 10
-"""Seconds, where neither the connection string nor the environment says."""
+"""In seconds; applies unless the connection string or the environment sets a timeout."""
 
 WHERE = "Set PGQ_DSN or libpq's variables (PGHOST, PGPORT, PGUSER, PGPASSWORD, PGDATABASE)."
 
 Run = Callable[[str], Any]
-"""Runs one statement as it is, and answers with something that has fetchone()."""
+"""Runs one statement verbatim, and returns an object that has fetchone()."""
 
 
 class InstallError(PgqError):
-    """The schema cannot be changed so; the hint says what to do."""
+    """The migration is not possible; the hint says what to do."""
 
 
 class UnknownRelease(InstallError):
@@ -48,12 +48,12 @@ class UnknownRelease(InstallError):
 
 
 class Unreachable(InstallError):
-    """There is no connection to the database."""
+    """The connection to the database failed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """From which release to which; the same twice if there was nothing to do."""
+    """The releases before and after a migration."""
 
     start: str
     end: str
@@ -72,7 +72,7 @@ class Status:
 
 
 def resolve(release: str) -> str:
-    """The name of a release, where `head` means the newest one."""
+    """Return the name of a release; `head` is the newest one."""
     if release == HEAD:
         return _releases.path()[-1]
     if release not in _releases.path():
@@ -81,8 +81,8 @@ def resolve(release: str) -> str:
     return release
 
 
-def refuse_unknown(found: str, schema: str) -> None:
-    """Leave alone what a newer package, or something else, has made."""
+def reject_unknown(found: str, schema: str) -> None:
+    """Raise VersionMismatch if this package does not know the installed release."""
     if found not in _releases.path():
         raise VersionMismatch(
             f'schema "{schema}" is at {found}, this package knows up to {resolve(HEAD)}',
@@ -102,7 +102,7 @@ def is_newer(run: Run, schema: str, found: str) -> bool:
     ):
         require_supported(found, min_client)
         return True
-    refuse_unknown(found, schema)
+    reject_unknown(found, schema)
     return False
 
 
@@ -121,15 +121,15 @@ def _number(release: str) -> int:
 
 
 def prelude(schema: str) -> Iterator[str]:
-    """Checks, lock, schema and search_path: first in every transaction that changes a schema."""
+    """Yield the first statements of a migration: checks, lock, schema and search_path."""
     yield f"set local pgq_install.schema = {_literal(schema)};"
     yield from _releases.read("prelude.sql")
 
 
 def changes(start: str, end: str) -> Iterator[str]:
-    """The statements between prelude and postlude."""
+    """Yield the statements between prelude and postlude."""
     if start == BASE != end:
-        yield LEDGER
+        yield VERSION_TABLE
     for step in _releases.steps(start, end):
         yield from step.statements
         yield stamp(step.start, step.end)
@@ -138,17 +138,17 @@ def changes(start: str, end: str) -> Iterator[str]:
 
 
 def remove() -> tuple[str, ...]:
-    """After the last step down: drops the ledger, and the schema if nothing else is in it."""
+    """Return the statements that drop the version table and, if it is empty, the schema."""
     return _releases.read("remove.sql")
 
 
 def postlude() -> tuple[str, ...]:
-    """Last: gives the transaction its own settings back."""
+    """Return the last statements of a migration, which repair it and restore the settings."""
     return _releases.read("postlude.sql")
 
 
 def script(schema: str, start: str, end: str) -> Iterator[str]:
-    """All statements, for a transaction in which the ledger cannot be read beforehand."""
+    """Yield a whole migration for offline use. It rejects a schema that is not at `start`."""
     yield from prelude(schema)
     yield expect(start)
     yield from changes(start, end)
@@ -156,14 +156,14 @@ def script(schema: str, start: str, end: str) -> Iterator[str]:
 
 
 def apply(run: Run, schema: str, choose: Callable[[str], str]) -> Change:
-    """Change a schema in the caller's transaction; `choose` leads on from the release found."""
+    """Migrate in the caller's transaction; `choose` maps the installed release to the target."""
     for statement in prelude(schema):
         run(statement)
     found = run("select current_setting('pgq_install.release')").fetchone()[0]
     if is_newer(run, schema, found) and choose(found) == found:
         steps: Iterable[str] = ()
     else:
-        refuse_unknown(found, schema)
+        reject_unknown(found, schema)
         steps = changes(found, choose(found))
     for statement in (*steps, *postlude()):
         run(statement)
@@ -173,11 +173,11 @@ def apply(run: Run, schema: str, choose: Callable[[str], str]) -> Change:
 def migrate(
     dsn: str | None = None, *, to: str = HEAD, schema: str = SCHEMA, downgrade: bool = False
 ) -> Change:
-    """Bring a database to a release, in one transaction; only with `downgrade` back to one.
+    """Migrate a database in one transaction. An older target requires `downgrade`.
 
-    Also repairs the privileges and records that a restore or TRUNCATE removed.
-    Safe in any number of processes and threads at once. `dsn` defaults to PGQ_DSN, then to
-    libpq's variables.
+    Also repairs the privileges and records that a restore or TRUNCATE removed. Any number of
+    processes and threads can call this concurrently. `dsn` defaults to PGQ_DSN, then to libpq's
+    variables.
     """
     target = resolve(to)
 
@@ -189,7 +189,7 @@ def migrate(
         if at_least(target, found) != target:
             raise InstallError(
                 f'schema "{schema}" is at {found}, which is later than {target}',
-                hint="Say --downgrade to go back and lose what only the later one can store.",
+                hint="Pass --downgrade to return to that release.",
             )
         return target
 
@@ -252,10 +252,10 @@ def _call(run: Run, schema: str, function: str) -> str | None:
 
 
 def installed(conn: psycopg.Connection[Any], schema: str = SCHEMA) -> str:
-    """The release that a database is at, by its ledger; changes nothing."""
-    ledger = sql.SQL("select string_agg(version_num, ', ' order by version_num) from {}")
-    query = ledger.format(sql.Identifier(_named(schema), "alembic_version"))
-    # Asking first whether it is there would be no answer: it may be dropped in between.
+    """Return the release that the version table records."""
+    version_table = sql.SQL("select string_agg(version_num, ', ' order by version_num) from {}")
+    query = version_table.format(sql.Identifier(_named(schema), "alembic_version"))
+    # A check for existence would race with a concurrent downgrade.
     gone = suppress(psycopg.errors.UndefinedTable, psycopg.errors.InvalidSchemaName)
     with gone, conn.transaction():
         return _value(conn.execute(query)) or BASE
@@ -263,9 +263,9 @@ def installed(conn: psycopg.Connection[Any], schema: str = SCHEMA) -> str:
 
 
 def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
-    """Connect to `dsn`, else to PGQ_DSN, else to what libpq's variables say."""
+    """Connect to `dsn`, which defaults to PGQ_DSN and then to libpq's variables."""
     text = os.environ.get("PGQ_DSN", "") if dsn is None else dsn
-    # SQLAlchemy's URLs name a driver; people paste what they have.
+    # Accept SQLAlchemy URLs, which include a driver name.
     text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
     try:
         given = conninfo_to_dict(text)
@@ -282,7 +282,7 @@ def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
 
 
 def with_hint(error: BaseException) -> str:
-    """An error of ours, of the server's or of libpq's in one line, with what to do about it."""
+    """Format an error and its hint as one line."""
     diag = getattr(error, "diag", None)  # psycopg's and psycopg2's
     message = getattr(diag, "message_primary", None) or str(error).partition("\n")[0]
     hint = getattr(error, "hint", None) or getattr(diag, "message_hint", None)
@@ -292,21 +292,21 @@ def with_hint(error: BaseException) -> str:
 
 
 def expect(start: str) -> str:
-    """Refuses a schema that is not where a script starts."""
+    """Return a statement that rejects a schema that is not at release `start`."""
     return f"""\
 do $$
 begin
   if current_setting('pgq_install.release') <> '{start}' then
     raise exception 'schema % is at %, this script starts from {start}',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Make one that starts there: pgq sql --from %s, or '
-        'from_="%1$s" in a revision.', current_setting('pgq_install.release'));
+      using errcode = 'JQ006', hint = format('Generate a script for that release: pgq sql --from '
+        '%s, or from_="%1$s" in a revision.', current_setting('pgq_install.release'));
   end if;
 end $$;"""
 
 
 def stamp(start: str, end: str) -> str:
-    """The entry in the ledger for one step, as Alembic makes it."""
+    """Return the statement that records one step in the version table, as Alembic does."""
     if start == BASE:
         return f"insert into alembic_version (version_num) values ('{end}');"
     if end == BASE:
@@ -316,12 +316,12 @@ def stamp(start: str, end: str) -> str:
 
 def _named(schema: str) -> str:
     if not schema or "\0" in schema:
-        raise InstallError("the schema name is empty or has a NUL in it", hint="Choose another.")
+        raise InstallError("the schema name is empty or contains NUL", hint="Choose another.")
     return schema
 
 
 def _literal(schema: str) -> str:
-    # E'…' means the same whatever standard_conforming_strings says.
+    # E'…' does not depend on standard_conforming_strings.
     quoted = _named(schema).replace("\\", "\\\\").replace("'", "''")
     return f"E'{quoted}'" if "\\" in schema else f"'{quoted}'"
 

@@ -1,7 +1,7 @@
-"""The schema's releases: their SQL files, cut into statements.
+"""Builds the statements of each release from its folder in migrations/releases.
 
-A release is a folder of migrations/releases with three files. Upgrade N runs up(N) and
-routines(N); downgrade N runs down(N) and routines(N-1), so no function is written twice.
+Upgrade N runs up.sql of N, then comments.sql and routines.sql of N. Downgrade N runs down.sql of N,
+then the comments and routines of N-1, so no function is written twice.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from itertools import pairwise
 from typing import NamedTuple
 
 BASE = "base"
-"""The name of what comes before the first release: no schema at all."""
+"""The state before the first release: no schema."""
 
 FIRST = "0001"
 
 
 class Step(NamedTuple):
-    """One release further, or one back."""
+    """An upgrade or downgrade by one release."""
 
     start: str
     end: str
@@ -30,18 +30,18 @@ class Step(NamedTuple):
 
 @cache
 def path() -> list[str]:
-    """All releases of this package in order, from `base`."""
+    """Return the releases of this package in order, starting with `base`."""
     folders = (entry.name for entry in _folder().iterdir())
     return [BASE, *sorted(name for name in folders if re.fullmatch(r"\d{4}", name))]
 
 
 def after(release: str) -> str:
-    """The next release, or the same one if it is the newest."""
+    """Return the next release, or the same one if it is the newest."""
     return path()[min(path().index(release) + 1, len(path()) - 1)]
 
 
 def steps(start: str, end: str) -> Iterator[Step]:
-    """The way from one release to another, up or down."""
+    """Yield the steps from one release to another."""
     here, there = path().index(start), path().index(end)
     for before, after in pairwise(path()[here : there + 1]):
         yield Step(before, after, upgrade(after))
@@ -107,7 +107,7 @@ def _online(tables: tuple[str, ...], routines: tuple[str, ...]) -> str:
 
 @cache
 def read(path: str) -> tuple[str, ...]:
-    """The statements of a file in migrations/releases."""
+    """Return the statements of a file in migrations/releases."""
     return tuple(split(_folder().joinpath(path).read_text("utf-8")))
 
 
@@ -115,8 +115,8 @@ def _folder() -> Traversable:
     return resources.files("pgq_sql._migrations.releases")
 
 
-# What a semicolon may hide in, and the semicolon itself. A dollar quote needs a tag that does not
-# continue a name (a$b$c is one name); so does the E of E'…'.
+# Matches a semicolon and every construct that can contain one. A dollar quote or the E of E'…' must
+# not continue an identifier: a$b$c is one name.
 _TOKEN = re.compile(
     r"""(?P<space>\s+|--[^\n]*)
       | (?P<comment>/\*)
@@ -132,7 +132,7 @@ _TOKEN = re.compile(
 
 
 def split(text: str) -> Iterator[str]:
-    """Cut SQL into statements, each with the comments before it and its semicolon."""
+    """Split SQL into statements, each with its leading comments and its semicolon."""
     start = at = 0
     empty = True
     while token := _TOKEN.match(text, at):
@@ -162,7 +162,7 @@ def split(text: str) -> Iterator[str]:
 
 
 def _comment_end(text: str, at: int) -> int:
-    """Where a block comment ends; they nest."""
+    """Return the end of a block comment, which may contain nested ones."""
     depth = 1
     while depth:
         edge = re.compile(r"/\*|\*/").search(text, at)

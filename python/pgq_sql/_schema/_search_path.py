@@ -1,4 +1,4 @@
-"""Finds the queue tables that an application's Alembic could mistake for its own.
+"""Finds the queue tables that an application's Alembic could error for its own.
 
 The functions take a SQLAlchemy connection. They read only the system catalogs, so they need no
 privileges on the queue's schema.

@@ -1,4 +1,4 @@
-"""A database that went through pg_dump is the same queue, and goes on where it was."""
+"""A restored database has the same schema and rows, and its queues keep working."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def bindir(pytestconfig: pytest.Config) -> Path:
 
 
 @pytest.mark.parametrize("form", ["plain", "custom"])
-def test_a_restored_queue_goes_on(
+def test_a_restored_queue_works(
     form: Form,
     server: Server,
     conn: Connection,
@@ -50,7 +50,7 @@ def test_a_restored_queue_goes_on(
             goes_on(restored, server.dsn(name, user, password), before)
 
 
-def test_grants_that_were_left_out_can_be_given_again(
+def test_grant_access_restores_omitted_privileges(
     server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
 ) -> None:
     user, _ = login(role())
@@ -64,7 +64,7 @@ def test_grants_that_were_left_out_can_be_given_again(
             assert schema(restored) == schema(conn)
 
 
-def test_a_newer_server_takes_it(server: Server, bindir: Path) -> None:
+def test_restore_into_a_newer_server(server: Server, bindir: Path) -> None:
     newest = embedded_bindir()
     if newest is None or server.version >= 180000:
         pytest.skip("no newer server to restore into")
@@ -75,10 +75,10 @@ def test_a_newer_server_takes_it(server: Server, bindir: Path) -> None:
         newer.close()
 
 
-def test_a_publication_of_all_tables_is_no_hindrance(
+def test_queues_work_with_a_publication_of_all_tables(
     server: Server, admin: Connection, conn: Connection, role: Callable[[], str]
 ) -> None:
-    """As tools make it that copy a database while it is in use."""
+    """Tools that copy a live database create such a publication."""
     admin.execute("set client_min_messages = error; create publication all_of_it for all tables")
     worker = role()
     before = live(conn, login(worker)[0])
@@ -87,7 +87,7 @@ def test_a_publication_of_all_tables_is_no_hindrance(
 
 
 @pytest.mark.parametrize(
-    "plant",
+    "fault",
     [
         "alter table pgq_sql.job alter id restart",
         "update pgq_sql.dead_job set token = 0",
@@ -96,18 +96,18 @@ def test_a_publication_of_all_tables_is_no_hindrance(
         "alter function pgq_sql.claim set jit = on",
     ],
 )
-def test_what_gets_lost_is_noticed(
-    conn: Connection, role: Callable[[], str], plant: LiteralString
+def test_the_checks_detect_lost_data(
+    conn: Connection, role: Callable[[], str], fault: LiteralString
 ) -> None:
     worker = role()
     before = live(conn, login(worker)[0])
-    conn.execute(plant)
+    conn.execute(fault)
     with pytest.raises((AssertionError, psycopg.errors.UniqueViolation)):
         goes_on(conn, worker, before)
 
 
 def schema(conn: Connection) -> Catalog:
-    """All of the schema's catalog but how PostgreSQL sets brackets and inherits keys."""
+    """Return the catalog without the parentheses and inheritance flags that a dump changes."""
     found = read(conn)
     for section, key in (("functions", "body"), ("constraints", "inherits")):
         for one in found[section].values():

@@ -1,4 +1,4 @@
-"""Every way of installing leads to the same schema, and back to nothing."""
+"""Every install method creates the same schema, and removes all of it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ every_way = pytest.mark.parametrize("way", WAYS.values(), ids=WAYS.keys())
 
 @pytest.fixture
 def empty(empty_database: str) -> Iterator[Connection]:
-    """A look at the database that is installed into."""
+    """A connection to the target database."""
     with psycopg.connect(empty_database, autocommit=True) as conn:
         yield conn
 
@@ -77,9 +77,11 @@ def test_an_application_takes_over_from_psql(
     assert catalog.read(conn) == before
 
 
-def test_the_ledger_says_what_the_functions_say(conn: Connection) -> None:
-    ledger = conn.execute("select version_num from pgq_sql.alembic_version").fetchall()
-    assert ledger == conn.execute("select pgq_sql.schema_version()").fetchall() == [(NEWEST,)]
+def test_the_version_table_matches_schema_version(conn: Connection) -> None:
+    version_table = conn.execute("select version_num from pgq_sql.alembic_version").fetchall()
+    assert (
+        version_table == conn.execute("select pgq_sql.schema_version()").fetchall() == [(NEWEST,)]
+    )
 
 
 def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
@@ -90,17 +92,17 @@ def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
         select outcome from {quoted}.enqueue('mail', '{{"to": "a"}}');
         select payload from {quoted}.claim('mail', 'w');
     """
-    told = psql(empty_database, "-At", text=calls).out
-    assert told.split("\n")[:3] == ["t", "inserted", '{"to": "a"}']
+    result = psql(empty_database, "-At", text=calls).out
+    assert result.split("\n")[:3] == ["t", "inserted", '{"to": "a"}']
 
 
-def test_a_schema_that_was_made_for_us(empty_database: str, empty: Connection) -> None:
+def test_install_into_an_existing_empty_schema(empty_database: str, empty: Connection) -> None:
     empty.execute("create schema pgq_sql")
     pgq(empty_database, "migrate")
-    assert catalog.read(empty)["ledger"] == [NEWEST]
+    assert catalog.read(empty)["version_table"] == [NEWEST]
 
 
-def test_removing_leaves_what_others_put_there(empty_database: str, empty: Connection) -> None:
+def test_removal_keeps_other_objects(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate")
     empty.execute("create table pgq_sql.theirs (id int)")
     pgq(empty_database, "migrate", "--downgrade", "--to", "base")
@@ -108,18 +110,18 @@ def test_removing_leaves_what_others_put_there(empty_database: str, empty: Conne
     assert empty.execute(left).fetchall() == [("theirs",)]
 
 
-def test_removing_refuses_what_others_depend_on(empty_database: str, empty: Connection) -> None:
+def test_removal_fails_if_other_objects_depend_on_the_queue(
+    empty_database: str, empty: Connection
+) -> None:
     pgq(empty_database, "migrate")
     before = catalog.read(empty)
     empty.execute("create view public.theirs as select * from pgq_sql.queues")
-    told = pgq(empty_database, "migrate", "--downgrade", "--to", "base", fails=True)
-    assert "other objects depend on it" in told.err
+    result = pgq(empty_database, "migrate", "--downgrade", "--to", "base", fails=True)
+    assert "other objects depend on it" in result.err
     assert catalog.read(empty) == before
 
 
-def test_removing_takes_back_what_was_granted(
-    server: Server, database: str, conn: Connection
-) -> None:
+def test_removal_revokes_grants(server: Server, database: str, conn: Connection) -> None:
     name, _ = server.create_role()
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [name])
     pgq(database, "migrate", "--downgrade", "--to", "base")
@@ -153,12 +155,12 @@ CHANGES: dict[str, LiteralString] = {
     "policy": "create policy x on queue",
     "rule": "create rule x as on delete to queue do nothing",
     "collation": "create collation x (locale = 'C')",
-    "ledger": "update alembic_version set version_num = '0000'",
+    "version_table": "update alembic_version set version_num = '0000'",
 }
 
 
 @pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES.keys())
-def test_the_comparison_sees(change: LiteralString, conn: Connection) -> None:
+def test_the_comparison_detects_a_change(change: LiteralString, conn: Connection) -> None:
     before = catalog.read(conn)
     conn.execute("set search_path = pgq_sql, pg_temp")
     conn.execute(change)
@@ -172,7 +174,7 @@ def test_the_comparison_sees(change: LiteralString, conn: Connection) -> None:
      "alter default privileges grant select on tables to public",
      "select lo_create(0)"],
 )  # fmt: skip
-def test_the_search_for_leftovers_sees(make: LiteralString, empty: Connection) -> None:
+def test_leftover_objects_are_detected(make: LiteralString, empty: Connection) -> None:
     assert catalog.leftovers(empty) == {}
     empty.execute(make)
     assert catalog.leftovers(empty) != {}

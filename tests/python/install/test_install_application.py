@@ -42,12 +42,12 @@ def engine(empty_database: str) -> Iterator[sa.Engine]:
 
 
 def operations(connection: sa.Connection) -> Operations:
-    """What `alembic.op` is in a revision."""
+    """Return the equivalent of `alembic.op` for a connection."""
     return Operations(MigrationContext.configure(connection))
 
 
 def offline() -> tuple[Operations, io.StringIO]:
-    """What `alembic.op` is with --sql, and what it writes to."""
+    """Return the equivalent of `alembic.op` under --sql, and its output buffer."""
     buffer = io.StringIO()
     options = {"as_sql": True, "output_buffer": buffer}
     context = MigrationContext.configure(dialect_name="postgresql", opts=options)
@@ -63,7 +63,7 @@ def read(engine: sa.Engine, schema: str = "pgq_sql") -> catalog.Catalog:
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
-def test_the_application_keeps_its_own(
+def test_application_tables_and_revisions_stay_separate(
     driver: str, empty_database: str, engine: sa.Engine, tmp_path: Path
 ) -> None:
     project = application(tmp_path, "pgq_sql", driver)
@@ -74,10 +74,10 @@ def test_the_application_keeps_its_own(
         assert sorted(tables) == ["alembic_version", "app_after", "app_before"]
         stamped = connection.execute(sa.text("select * from public.alembic_version"))
         assert stamped.scalars().all() == ["app_3"]
-    assert read(engine)["ledger"] == [NEWEST]
+    assert read(engine)["version_table"] == [NEWEST]
 
 
-def test_the_transaction_goes_on_as_it_was(engine: sa.Engine) -> None:
+def test_the_transaction_keeps_its_settings(engine: sa.Engine) -> None:
     settings = "select current_setting('search_path'), current_setting('lock_timeout')"
     with engine.begin() as connection:
         connection.exec_driver_sql('set search_path = information_schema, "$user", public')
@@ -89,7 +89,7 @@ def test_the_transaction_goes_on_as_it_was(engine: sa.Engine) -> None:
         assert connection.exec_driver_sql(settings).one() == before
 
 
-def test_twice_does_nothing(engine: sa.Engine) -> None:
+def test_repeating_a_migration_changes_nothing(engine: sa.Engine) -> None:
     with engine.begin() as connection:
         upgrade(operations(connection), to=NEWEST)
     before = read(engine)
@@ -104,21 +104,21 @@ def test_twice_does_nothing(engine: sa.Engine) -> None:
         assert read(engine) == {}
 
 
-def test_what_the_application_rolls_back_is_gone(engine: sa.Engine) -> None:
+def test_a_rollback_undoes_the_installation(engine: sa.Engine) -> None:
     with engine.connect() as connection:
         upgrade(operations(connection), to=NEWEST)
         connection.rollback()
     assert read(engine) == {}
 
 
-def test_an_engine_that_commits_each_statement(engine: sa.Engine) -> None:
+def test_autocommit_is_rejected(engine: sa.Engine) -> None:
     eager = engine.execution_options(isolation_level="AUTOCOMMIT")
     with eager.connect() as connection, pytest.raises(DBAPIError, match="no schema to install"):
         upgrade(operations(connection), to=NEWEST)
     assert read(engine) == {}
 
 
-def test_a_release_that_is_not_there(engine: sa.Engine) -> None:
+def test_an_unknown_release_is_rejected(engine: sa.Engine) -> None:
     with engine.begin() as connection:
         op = operations(connection)
         for call in (
@@ -131,16 +131,16 @@ def test_a_release_that_is_not_there(engine: sa.Engine) -> None:
     assert read(engine) == {}
 
 
-def test_offline_refuses_what_does_not_fit(database: str, conn: Connection) -> None:
+def test_an_offline_script_rejects_another_release(database: str, conn: Connection) -> None:
     before = catalog.read(conn)
     op, buffer = offline()
     upgrade(op, to=NEWEST)
-    told = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
-    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in told
+    result = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
+    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in result
     op, buffer = offline()
     downgrade(op, from_="base")
-    told = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
-    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in told
+    result = psql(database, text=f"begin; {buffer.getvalue()} commit;", fails=True).err
+    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in result
     assert catalog.read(conn) == before
 
 
@@ -152,7 +152,7 @@ def test_offline_in_one_application_transaction(empty_database: str, engine: sa.
     psql(empty_database, text=f"begin; {buffer.getvalue()} commit;")
     with engine.connect() as connection:
         assert sorted(sa.inspect(connection).get_table_names("public")) == ["after_it", "before_it"]
-    assert read(engine, ODD)["ledger"] == [NEWEST]
+    assert read(engine, ODD)["version_table"] == [NEWEST]
 
 
 def test_autogenerate_leaves_the_queue_alone(empty_database: str, engine: sa.Engine) -> None:
@@ -165,7 +165,7 @@ def test_autogenerate_leaves_the_queue_alone(empty_database: str, engine: sa.Eng
             )
             return list(compare_metadata(context, sa.MetaData()))
 
-    with warnings.catch_warnings(action="ignore", category=SAWarning):  # regrole
+    with warnings.catch_warnings(action="ignore", category=SAWarning):
         assert len(differences()) > 3
     assert differences(include_name=pgq_sql.alembic.include_name) == []
     other = partial(pgq_sql.alembic.include_name, schema="other")
@@ -181,7 +181,7 @@ def test_a_revision_can_be_added_later(
     again = f'pgq_sql.alembic.upgrade(op, to="{NEWEST}", from_="{NEWEST}")'
     revision(project, "app_4", "'app_3'", again)
     alembic(empty_database, "upgrade", "head", cwd=project)
-    assert read(engine)["ledger"] == [NEWEST]
+    assert read(engine)["version_table"] == [NEWEST]
 
 
 def test_our_alembic_in_a_given_transaction(engine: sa.Engine) -> None:
@@ -193,7 +193,7 @@ def test_our_alembic_in_a_given_transaction(engine: sa.Engine) -> None:
             transaction.rollback()
         assert read(engine) == {}
         command.upgrade(config, "head")  # a transaction of its own
-        assert read(engine)["ledger"] == [NEWEST]
+        assert read(engine)["version_table"] == [NEWEST]
         with connection.begin():
             command.downgrade(config, "base")
     assert read(engine) == {}

@@ -1,4 +1,4 @@
-"""The command `pgq`: what it says, on which stream, and how it ends."""
+"""Output and exit codes of `pgq migrate`, `pgq sql` and `pgq version`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from support.servers import Server
 
 
 @pytest.fixture
-def nobody_there() -> str:
+def closed_port() -> str:
     """A connection string that leads to a closed port."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -27,11 +27,11 @@ def nobody_there() -> str:
 
 
 def test_version() -> None:
-    told = pgq(None, "version").out
-    assert told == f"pgq_sql {metadata.version('pgq_sql')}, schema release {NEWEST}\n"
+    result = pgq(None, "version").out
+    assert result == f"pgq_sql {metadata.version('pgq_sql')}, schema release {NEWEST}\n"
 
 
-def test_migrate_says_what_it_did(empty_database: str) -> None:
+def test_migrate_reports_the_change(empty_database: str) -> None:
     def out(*arguments: str) -> str:
         return pgq(empty_database, "migrate", *arguments).out
 
@@ -56,18 +56,18 @@ def test_check_without_permission(server: Server, database: str) -> None:
     name, password = server.create_role()
     try:
         dsn = server.dsn(dbname_of(database), name, password)
-        told = pgq(dsn, "migrate", "--check", fails=True)
+        result = pgq(dsn, "migrate", "--check", fails=True)
     finally:
         server.drop_role(name)
-    assert told.err == (
+    assert result.err == (
         "pgq: permission denied for schema pgq_sql. Connect as the owner of the schema.\n"
     )
 
 
-def test_never_back_unasked(database: str) -> None:
-    told = pgq(database, "migrate", "--to", "base", fails=True)
-    assert told.code == 1
-    assert "Say --downgrade" in told.err
+def test_a_downgrade_requires_the_flag(database: str) -> None:
+    result = pgq(database, "migrate", "--to", "base", fails=True)
+    assert result.code == 1
+    assert "Pass --downgrade" in result.err
     with psycopg.connect(database) as conn:
         assert _install.installed(conn) == NEWEST
 
@@ -88,33 +88,33 @@ def test_never_back_unasked(database: str) -> None:
     ],
 )
 def test_wrong_usage(arguments: tuple[str, ...], message: str, database: str) -> None:
-    told = pgq(database, *arguments, fails=True)
-    assert told.code == 2
-    assert message in told.err
+    result = pgq(database, *arguments, fails=True)
+    assert result.code == 2
+    assert message in result.err
 
 
-def test_nothing_asked_shows_the_help() -> None:
-    told = run(sys.executable, "-m", "pgq_sql.cli", fails=True)
-    assert told.code == 2
-    assert "migrate" in told.out + told.err
+def test_no_arguments_print_the_help() -> None:
+    result = run(sys.executable, "-m", "pgq_sql.cli", fails=True)
+    assert result.code == 2
+    assert "migrate" in result.out + result.err
 
 
-def test_database_that_is_not_there(nobody_there: str, server: Server) -> None:
+def test_unreachable_database(closed_port: str, server: Server) -> None:
     for dsn, message in (
-        (nobody_there, "Connection refused"),
+        (closed_port, "Connection refused"),
         (server.dsn("no_such_database"), 'database "no_such_database" does not exist'),
         ("nonsense", "not a connection string"),
         ("postgresql+psycopg://127.0.0.1/x?nonsense=1", "not a connection string"),
     ):
         for arguments in ((), ("--check",)):
-            told = pgq(dsn, "migrate", *arguments, fails=True)
-            assert told.code == 3
-            assert message in told.err
-            assert told.err.count("\n") == 1
-            assert told.err.endswith(" Check PGQ_DSN.\n")
+            result = pgq(dsn, "migrate", *arguments, fails=True)
+            assert result.code == 3
+            assert message in result.err
+            assert result.err.count("\n") == 1
+            assert result.err.endswith(" Check PGQ_DSN.\n")
 
 
-def test_an_address_that_swallows_everything_is_given_up(
+def test_default_connect_timeout(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     connect = Mock()
@@ -129,14 +129,14 @@ def test_an_address_that_swallows_everything_is_given_up(
 
 
 def test_schema_names(empty_database: str) -> None:
-    told = pgq(empty_database, "migrate", "--schema", "", fails=True)
-    assert told.err == "pgq: the schema name is empty or has a NUL in it. Choose another.\n"
-    told = pgq(empty_database, "migrate", "--schema", "x" * 64, fails=True)
-    assert "longer than 63 bytes. Choose a shorter one." in told.err
+    result = pgq(empty_database, "migrate", "--schema", "", fails=True)
+    assert result.err == "pgq: the schema name is empty or contains NUL. Choose another.\n"
+    result = pgq(empty_database, "migrate", "--schema", "x" * 64, fails=True)
+    assert "longer than 63 bytes. Choose a shorter one." in result.err
     assert pgq(empty_database, "migrate", "--schema", ODD).out.startswith(f'schema "{ODD}" went')
 
 
-def test_where_the_database_is_said(empty_database: str, nobody_there: str) -> None:
+def test_sources_of_the_connection_string(empty_database: str, closed_port: str) -> None:
     parts = conninfo_to_dict(empty_database)
     sqlalchemy = empty_database.replace("postgresql://", "postgresql+psycopg://", 1)
     libpq = {f"PG{name.upper()}": str(parts[name]) for name in ("host", "port", "user", "password")}
@@ -145,27 +145,27 @@ def test_where_the_database_is_said(empty_database: str, nobody_there: str) -> N
     wanted = 'schema "pgq_sql" is at base\n'
     assert pgq(empty_database, *check).out == wanted
     assert pgq(sqlalchemy, *check).out == wanted
-    assert pgq(nobody_there, *check, "--dsn", empty_database).out == wanted
+    assert pgq(closed_port, *check, "--dsn", empty_database).out == wanted
     assert pgq(None, *check, env=libpq).out == wanted
     assert pgq("", *check, env=libpq).out == wanted
 
 
 def test_sql_is_plain_sql() -> None:
-    told = pgq(None, "sql").out
-    assert not [line for line in told.splitlines() if line.startswith("\\")]
-    assert told.count("\nbegin;\n") == told.count("\ncommit;\n") == 1
-    assert pgq(None, "sql", "--from", "base", "--to", "head", "--schema", "pgq_sql").out == told
+    result = pgq(None, "sql").out
+    assert not [line for line in result.splitlines() if line.startswith("\\")]
+    assert result.count("\nbegin;\n") == result.count("\ncommit;\n") == 1
+    assert pgq(None, "sql", "--from", "base", "--to", "head", "--schema", "pgq_sql").out == result
     narrow = {"PYTHONIOENCODING": "latin-1", "PYTHONUTF8": "0"}
     odd = pgq(None, "sql", "--schema", "\N{SNOWMAN}", env=narrow).out
-    assert odd.replace("\N{SNOWMAN}", "pgq_sql") == told
+    assert odd.replace("\N{SNOWMAN}", "pgq_sql") == result
 
 
-def test_a_reader_that_has_enough() -> None:
-    told = run("sh", "-c", f"'{sys.executable}' -m pgq_sql.cli sql | head -n 1")
-    assert told.err == ""
+def test_a_closed_pipe_prints_no_error() -> None:
+    result = run("sh", "-c", f"'{sys.executable}' -m pgq_sql.cli sql | head -n 1")
+    assert result.err == ""
 
 
 def test_without_the_extra(tmp_path: Path) -> None:
     (tmp_path / "typer.py").write_text("raise ModuleNotFoundError(name='typer')")
-    told = run(sys.executable, "-m", "pgq_sql.cli", "version", cwd=tmp_path, fails=True)
-    assert told.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
+    result = run(sys.executable, "-m", "pgq_sql.cli", "version", cwd=tmp_path, fails=True)
+    assert result.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"

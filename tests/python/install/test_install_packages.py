@@ -26,11 +26,11 @@ NOT_SOURCES = shutil.ignore_patterns(
 )
 INSTALL = ("install", "--quiet", "--no-deps", "--no-index", "--no-build-isolation")
 
-TOOLS = {"PYTHONWARNINGS": ""}  # what they warn about is theirs
+TOOLS = {"PYTHONWARNINGS": ""}  # Warnings of the build tools are not errors.
 
 
 class Packages:
-    """What `make dist` makes, from a copy of the source tree."""
+    """The output of `make dist`, built from a copy of the source tree."""
 
     def __init__(self, folder: Path) -> None:
         self.tree = folder / "tree"
@@ -41,7 +41,7 @@ class Packages:
         (self.archive,) = folder.glob("*.tar.gz")
 
     def of(self, kind: str) -> tuple[str, ...]:
-        """What pip is asked to install."""
+        """Return the arguments for pip install."""
         if kind == "editable":
             return ("--editable", str(self.tree))
         return (str(self.wheel if kind == "wheel" else self.archive),)
@@ -64,7 +64,7 @@ class Environment:
         venv.create(folder / "venv", with_pip=False)
         self.bin = folder / "venv/bin"
         site = run(self.bin / "python", "-c", "import sysconfig as s; print(s.get_path('purelib'))")
-        # Paths alone: what is installed editable there stays out of reach.
+        # Adding only the paths leaves out the editable installation of this package.
         if lent is None:
             lent = [path for path in sys.path if path.endswith("-packages")]
         (Path(site.out.strip()) / "lent.pth").write_text("\n".join(lent) + "\n")
@@ -106,7 +106,7 @@ def test_up_and_down_from_anywhere(
 
 
 def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None:
-    """Pytest finds it by itself, and its fixtures work."""
+    """Pytest loads the plugin automatically, and its fixtures work."""
     (environment.folder / "test_x.py").write_text(
         "import _pgq_sql_pytest\n"
         "from pgq_sql.testing import assert_enqueued, drain\n\n"
@@ -117,14 +117,14 @@ def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None
         "    assert drain(pgq_client, {'mails': lambda job: None}).acked == 1\n"
         f"    assert not _pgq_sql_pytest.__file__.startswith({str(ROOT)!r})\n"
     )
-    told = environment.run("python", "-m", "pytest", "-q", f"--pgq-dsn={server.dsn()}").out
-    assert "1 passed" in told
+    result = environment.run("python", "-m", "pytest", "-q", f"--pgq-dsn={server.dsn()}").out
+    assert "1 passed" in result
 
 
-def test_what_is_in_the_packages(packages: Packages) -> None:
+def test_package_contents(packages: Packages) -> None:
     files = set(zipfile.ZipFile(packages.wheel).namelist())
     modules = {path.relative_to(ROOT / "python").as_posix() for path in SOURCES.rglob("*.py")}
-    assert {name for name in modules if name.startswith("pgq_sql/client/_async/")}  # it has looked
+    assert {name for name in modules if name.startswith("pgq_sql/client/_async/")}
     migrations = {
         path.relative_to(ROOT / "migrations").as_posix()
         for pattern in ("*.py", "releases/**/*.sql", "releases/SHA256SUMS")
@@ -144,7 +144,7 @@ def test_what_is_in_the_packages(packages: Packages) -> None:
     assert {"python/pgq_sql/py.typed", "python/_pgq_sql_pytest.py"} <= sources
 
 
-# Whatever else is installed, an extra is not there unless it was asked for.
+# Runs in an environment that has only the core dependencies.
 CORE = """\
 import importlib, pkgutil, sys
 from importlib.metadata import distributions
@@ -156,15 +156,15 @@ from pgq_sql import _install
 
 for name in pgq_sql.__all__:
     getattr(pgq_sql, name)
-unfit = set()
+unimportable = set()
 for module in pkgutil.walk_packages(pgq_sql.__path__, "pgq_sql."):
     if "_migrations" in module.name or module.name.endswith("__main__"):
         continue
     try:
         importlib.import_module(module.name)
     except (ModuleNotFoundError, SystemExit):
-        unfit.add(module.name)
-print(*unfit)
+        unimportable.add(module.name)
+print(*unimportable)
 with pgq_sql.Client() as client:
     _install.migrate()
     client.create_queue("mails")
@@ -175,7 +175,7 @@ with pgq_sql.Client() as client:
 
 
 def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_database: str) -> None:
-    """The client, a worker and an upgrade work without any extra; what needs one says so."""
+    """The client, a worker and an upgrade need no extra. The CLI names the missing one."""
     lent = tmp_path / "lent"
     lent.mkdir()
     for name in ("psycopg", "psycopg-binary", "typing-extensions"):
@@ -183,9 +183,9 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
         for top in {file.parts[0] for file in found.files or ()} - {"__pycache__"}:
             (lent / top).symlink_to(Path(str(found.locate_file(top))))
     alone = Environment(tmp_path, packages.of("wheel"), lent=[str(lent)])
-    unfit = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
-    assert "pgq_sql.demo" in unfit
+    unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
+    assert "pgq_sql.demo" in unimportable
     of_extras = re.compile(r"pgq_sql\.(_?cli\w*|demo|metrics|tracing)")
-    assert [name for name in unfit if not of_extras.fullmatch(name)] == []
+    assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     refused = alone.run("pgq", "version", fails=True)
     assert refused.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"

@@ -1,4 +1,4 @@
-"""What an installation refuses, how it says so, and that nothing is half done."""
+"""A migration that fails reports the cause and changes nothing. Concurrent ones are safe."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ Connection = psycopg.Connection[Any]
 
 @pytest.fixture
 def admin(server: Server, empty_database: str) -> Iterator[Connection]:
-    """The administrator in the database that is installed into."""
+    """A superuser connection to the target database."""
     with server.admin(dbname_of(empty_database)) as conn:
         yield conn
 
 
 @pytest.fixture
-def stranger(server: Server, admin: Connection, empty_database: str) -> Iterator[str]:
+def unprivileged(server: Server, admin: Connection, empty_database: str) -> Iterator[str]:
     """The URI of a role that may not create schemas, only tables in public."""
     dbname = dbname_of(empty_database)
     name, password = server.create_role()
@@ -39,12 +39,12 @@ def stranger(server: Server, admin: Connection, empty_database: str) -> Iterator
         server.drop_role(name, dbname)
 
 
-def each_way_fails(dsn: str, folder: Path) -> Iterator[Done]:
-    """Try them all; the ones of ours say what is wrong in one line."""
+def failures(dsn: str, folder: Path) -> Iterator[Done]:
+    """Yield the failure of each install method. Our commands must report it in one line."""
     for done in (pgq(dsn, "migrate", fails=True), alembic(dsn, "upgrade", "head", fails=True)):
-        told = (done.err + done.out).strip()
-        assert "\n" not in told
-        assert "Traceback" not in told
+        result = (done.err + done.out).strip()
+        assert "\n" not in result
+        assert "Traceback" not in result
         yield done
     yield psql(dsn, "-f", SINGLE_FILE, fails=True)
     yield psql(dsn, text=pgq(None, "sql").out, fails=True)
@@ -53,30 +53,32 @@ def each_way_fails(dsn: str, folder: Path) -> Iterator[Done]:
     yield alembic(dsn, "upgrade", "head", cwd=project, fails=True)
 
 
-def test_a_schema_of_somebody_else(
+def test_a_schema_of_another_role(
     empty_database: str, admin: Connection, server: Server, tmp_path: Path
 ) -> None:
     admin.execute("create schema pgq_sql")
-    for done in each_way_fails(empty_database, tmp_path):
-        told = done.out + done.err
-        assert f"schema pgq_sql belongs to postgres, not to {server.owner}" in told
-        assert "Choose another schema name, or connect as postgres." in told
+    for done in failures(empty_database, tmp_path):
+        result = done.out + done.err
+        assert f"schema pgq_sql belongs to postgres, not to {server.owner}" in result
+        assert "Connect as postgres, or install into another schema." in result
     assert catalog.leftovers(admin).keys() <= {"pg_namespace", "pg_class", "pg_type", "pg_depend"}
     assert admin.execute("select count(*) from pg_class where relkind = 'r' and relnamespace = "
                          "'pgq_sql'::regnamespace").fetchone() == (0,)  # fmt: skip
 
 
-def test_no_permission_to_create_a_schema(stranger: str, tmp_path: Path) -> None:
-    for done in each_way_fails(stranger, tmp_path):
-        told = done.out + done.err
-        assert "may not create a schema in database" in told
-        assert "create schema pgq_sql authorization" in told
+def test_no_permission_to_create_a_schema(unprivileged: str, tmp_path: Path) -> None:
+    for done in failures(unprivileged, tmp_path):
+        result = done.out + done.err
+        assert "may not create a schema in database" in result
+        assert "create schema pgq_sql authorization" in result
 
 
-def test_what_the_hint_says_helps(stranger: str, admin: Connection, conn: Connection) -> None:
-    told = pgq(stranger, "migrate", fails=True).err
-    admin.execute(told[told.index("create schema") :].encode())
-    pgq(stranger, "migrate")
+def test_the_hinted_statement_fixes_the_permission(
+    unprivileged: str, admin: Connection, conn: Connection
+) -> None:
+    result = pgq(unprivileged, "migrate", fails=True).err
+    admin.execute(result[result.index("create schema") :].encode())
+    pgq(unprivileged, "migrate")
     assert catalog.read(admin) == catalog.read(conn)
 
 
@@ -84,7 +86,7 @@ def test_a_schema_in_which_others_may_create(empty_database: str, tmp_path: Path
     with psycopg.connect(empty_database, autocommit=True) as owner:
         owner.execute("create schema pgq_sql")
         owner.execute("grant create on schema pgq_sql to public")
-        for done in each_way_fails(empty_database, tmp_path):
+        for done in failures(empty_database, tmp_path):
             assert "revoke create on schema pgq_sql from public" in done.out + done.err
         owner.execute("revoke create on schema pgq_sql from public")
         pgq(empty_database, "migrate")
@@ -101,21 +103,21 @@ def test_a_schema_from_a_newer_package(database: str, conn: Connection, tmp_path
         alembic(database, "upgrade", "head", fails=True),
         alembic(database, "downgrade", "base", fails=True),
     ):
-        told = (command.err or command.out).strip()
-        assert known in told
-        assert told.endswith("Upgrade the package pgq_sql.")
-        assert "\n" not in told
+        result = (command.err or command.out).strip()
+        assert known in result
+        assert result.endswith("Upgrade the package pgq_sql.")
+        assert "\n" not in result
     project = application(tmp_path, "pgq_sql", "psycopg")
     assert known in alembic(database, "upgrade", "head", cwd=project, fails=True).err
-    told = psql(database, text=pgq(None, "sql").out, fails=True).err
-    assert "schema pgq_sql is at 0099, this script starts from base" in told
+    result = psql(database, text=pgq(None, "sql").out, fails=True).err
+    assert "schema pgq_sql is at 0099, this script starts from base" in result
     assert catalog.read(conn) == before
 
 
 def test_psql_file_on_an_installed_schema(database: str, conn: Connection) -> None:
     before = catalog.read(conn)
-    told = psql(database, "-f", SINGLE_FILE, fails=True).err
-    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in told
+    result = psql(database, "-f", SINGLE_FILE, fails=True).err
+    assert f"schema pgq_sql is at {NEWEST}, this script starts from base" in result
     assert catalog.read(conn) == before
 
 
@@ -127,7 +129,7 @@ def test_psql_file_on_an_installed_schema(database: str, conn: Connection) -> No
         ("set local pgq_install.schema = 'pg_x'", "42939", "pg_x"),
     ],
 )
-def test_a_schema_name_that_cannot_be(
+def test_an_invalid_schema_name(
     statement: LiteralString, sqlstate: str, message: str, empty_database: str
 ) -> None:
     with psycopg.connect(empty_database) as conn:
@@ -169,15 +171,15 @@ def test_a_failure_in_the_middle_leaves_nothing(
         assert catalog.leftovers(conn) == {}
 
 
-def test_waiting_for_another_upgrade_has_an_end(empty_database: str) -> None:
+def test_waiting_for_another_upgrade_times_out(empty_database: str) -> None:
     with psycopg.connect(empty_database) as other:
         for statement in _install.prelude("pgq_sql"):
             other.execute(statement.encode())
         assert other.execute("show lock_timeout").fetchone() == ("1min",)
         impatient = empty_database + "&options=-c%20lock_timeout%3D100ms"
-        told = pgq(impatient, "migrate", fails=True)
-        assert told.code == 1
-        assert told.err.startswith("pgq: another upgrade of schema pgq_sql is still running. Run")
+        result = pgq(impatient, "migrate", fails=True)
+        assert result.code == 1
+        assert result.err.startswith("pgq: another upgrade of schema pgq_sql is still running. Run")
         pgq(impatient, "migrate", "--schema", "another")
     pgq(impatient, "migrate")
 
@@ -224,8 +226,8 @@ def test_twenty_threads_at_once(empty_database: str) -> None:
         assert catalog.leftovers(conn) == {}
 
 
-def test_looking_while_the_schema_is_removed(database: str) -> None:
-    """The ledger is there when the query begins and gone when its lock is granted."""
+def test_reading_the_release_while_the_schema_is_removed(database: str) -> None:
+    """The version table exists when the query begins, but not when its lock is granted."""
     with psycopg.connect(database) as removing, psycopg.connect(database) as looking:
         for statement in _install.script("pgq_sql", NEWEST, "base"):
             removing.execute(statement.encode())
@@ -237,7 +239,7 @@ def test_looking_while_the_schema_is_removed(database: str) -> None:
         assert looking.execute("select 1").fetchone() == (1,)
 
 
-def test_a_ledger_with_two_entries(database: str, conn: Connection) -> None:
+def test_a_version_table_with_two_rows(database: str, conn: Connection) -> None:
     conn.execute("insert into pgq_sql.alembic_version values ('0000')")
     with pytest.raises(VersionMismatch, match=f"is at 0000, {NEWEST}"):
         _install.migrate(database)

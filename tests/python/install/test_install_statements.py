@@ -1,4 +1,4 @@
-"""Cutting SQL into statements, which is how every way but psql's own runs it."""
+"""Splitting SQL files into statements."""
 
 from __future__ import annotations
 
@@ -48,13 +48,12 @@ def test_statements(text: str, statements: list[str]) -> None:
         ("create function f() returns int begin atomic select 1; end;", "begin atomic"),
     ],
 )
-def test_text_that_cannot_be_cut(text: str, message: str) -> None:
+def test_invalid_text(text: str, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         list(split(text))
 
 
-def test_statements_are_what_postgres_takes_them_for() -> None:
-    """PostgreSQL's own parser is the judge, on every file that is installed."""
+def test_statements_match_the_postgres_parser() -> None:
     parse: Callable[[str], Any] = pglast.parse_sql
     files = [*(ROOT / "migrations/releases").rglob("*.sql")]
     assert len(files) >= 6

@@ -1,4 +1,4 @@
-"""Traps of Alembic, SQLAlchemy and the drivers: each is sprung here, and shown to be avoided."""
+"""Behaviour of Alembic, SQLAlchemy and the drivers that the installer has to work around."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from support.servers import ROOT, Server
 
 Connection = psycopg.Connection[Any]
 
-# A body in which everything looks like a parameter to somebody.
+# Some library treats each part of this body as a parameter.
 BODY = r"""
 declare
   a int[] := '{1,2,3}';
@@ -101,7 +101,7 @@ def test_text_arrives_unchanged(driver: str, empty_database: str) -> None:
 
 
 @drivers
-def test_alembic_alone_would_take_it_for_parameters(driver: str, empty_database: str) -> None:
+def test_op_execute_treats_the_text_as_parameters(driver: str, empty_database: str) -> None:
     with pytest.raises((StatementError, KeyError)):
         online(driver, empty_database, lambda op: op.execute(STATEMENT))
 
@@ -116,7 +116,7 @@ def test_text_is_printed_unchanged(dialect: dict[str, str], empty_database: str)
 
 
 @pytest.mark.parametrize("dialect", [{}, {"paramstyle": "named"}], ids=["default", "named"])
-def test_alembic_alone_would_print_something_else(dialect: dict[str, str]) -> None:
+def test_op_execute_prints_different_text(dialect: dict[str, str]) -> None:
     op, buffer = offline(**dialect)
     op.execute(STATEMENT)
     assert BODY not in buffer.getvalue()
@@ -137,8 +137,8 @@ def test_a_second_branch_would_break_upgrade_head(empty_database: str, tmp_path:
     assert len(alembic(None, "heads", cwd=project).out.splitlines()) == 1
     alembic(empty_database, "upgrade", "head", cwd=project)
     revision(project, "branch", None, "pass")
-    told = alembic(empty_database, "upgrade", "head", cwd=project, fails=True)
-    assert "Multiple head revisions" in told.err + told.out
+    result = alembic(empty_database, "upgrade", "head", cwd=project, fails=True)
+    assert "Multiple head revisions" in result.err + result.out
 
 
 def test_one_line_of_revisions_one_for_each_release() -> None:
@@ -154,9 +154,9 @@ def test_one_line_of_revisions_one_for_each_release() -> None:
         assert len(text.splitlines()) <= 30
 
 
-def test_the_schema_is_there_before_the_version_table() -> None:
-    told = alembic(None, "upgrade", "head", "--sql").out
-    order = [told.index(part) for part in (
+def test_the_schema_is_created_before_the_version_table() -> None:
+    result = alembic(None, "upgrade", "head", "--sql").out
+    order = [result.index(part) for part in (
         "BEGIN;", "set local pgq_install.schema", "pg_advisory_xact_lock", "create schema",
         "CREATE TABLE pgq_sql.alembic_version", "create table queue", "INSERT INTO pgq_sql",
         "COMMIT;",
@@ -183,7 +183,7 @@ def test_the_lock_does_not_keep_alembic_from_committing(empty_database: str) -> 
         assert _install.installed(conn) == "base"
 
 
-def test_looking_changes_nothing(empty_database: str) -> None:
+def test_alembic_current_changes_nothing(empty_database: str) -> None:
     for arguments in (("current",), ("history",), ("heads",)):
         alembic(empty_database, *arguments)
     with psycopg.connect(empty_database) as conn:
@@ -191,7 +191,7 @@ def test_looking_changes_nothing(empty_database: str) -> None:
 
 
 def test_a_percent_sign_in_the_connection_string(server: Server) -> None:
-    """`%40` and the like break Config.set_main_option; a bare `%` breaks what decodes twice."""
+    """`%40` breaks Config.set_main_option, and a bare `%` breaks code that decodes twice."""
     name = f"pgq 50%40_%s {secrets.token_hex(6)}"
     dsn = server.dsn(name)
     assert "%2540" in dsn
@@ -218,15 +218,17 @@ def test_a_percent_sign_in_a_password(server: Server, empty_database: str) -> No
         dsn = server.dsn("postgres", name, password)
         with _install.connect(dsn) as conn:
             assert conn.info.password == password
-        told = alembic(dsn, "current")
-        assert told.err == ""
+        result = alembic(dsn, "current")
+        assert result.err == ""
     finally:
         server.drop_role(name)
 
 
 def test_an_error_of_the_connection_is_one_line(server: Server) -> None:
-    told = alembic(server.dsn("no_such_database"), "upgrade", "head", fails=True)
-    assert re.fullmatch(r"FAILED: .* does not exist\. Set PGQ_DSN or [^\n]*\n", told.err + told.out)
+    result = alembic(server.dsn("no_such_database"), "upgrade", "head", fails=True)
+    assert re.fullmatch(
+        r"FAILED: .* does not exist\. Set PGQ_DSN or [^\n]*\n", result.err + result.out
+    )
 
 
 def test_logging_is_left_alone(empty_database: str) -> None:
@@ -256,10 +258,10 @@ def test_logging_is_left_alone(empty_database: str) -> None:
         assert "[loggers]" not in (ROOT / path).read_text()
 
 
-def test_an_option_that_is_not_known(empty_database: str) -> None:
+def test_an_unknown_option(empty_database: str) -> None:
     """Otherwise a misspelt `-x schema=` would install into the default schema."""
-    told = alembic(empty_database, "-x", "shema=jobs", "upgrade", "head", fails=True)
-    assert "unknown option -x shema: there is schema=NAME" in told.err + told.out
+    result = alembic(empty_database, "-x", "shema=jobs", "upgrade", "head", fails=True)
+    assert "unknown option -x shema: there is schema=NAME" in result.err + result.out
 
 
 def test_alembic_ini_works_from_another_folder(empty_database: str, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""tools/build_sql.py: what it makes and refuses, and how releases follow each other."""
+"""tools/build_sql.py: its output, its errors, and migrations between generated releases."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ class Tree:
         self.write("sql/manifest.txt", self.read("sql/manifest.txt") + path + "\n")
 
     def build(self, *options: str, fails: bool = False) -> str:
-        """Run the tool here; the answer is what it says, as an error if it `fails`."""
+        """Run the tool, and return its output or, with `fails`, its error output."""
         out, err = io.StringIO(), io.StringIO()
         with redirect_stdout(out), redirect_stderr(err):
             code = build_sql.main(["--root", str(self.root), *options])
@@ -141,18 +141,18 @@ def test_building_again_changes_nothing(tree: Tree) -> None:
 
 
 @pytest.mark.parametrize("path", ["sql/pgq_sql.sql", "migrations/releases/0001/routines.sql"])
-def test_check_names_what_is_stale_and_the_mend(path: str, tree: Tree) -> None:
+def test_check_names_the_stale_file_and_the_fix(path: str, tree: Tree) -> None:
     tree.build()
     built = tree.files()
     tree.write(path, tree.read(path).replace("\n", "\r\n"))
-    assert tree.build("--check", fails=True) == f"not what sql/ makes: {path}. Mend it: make sql\n"
+    assert tree.build("--check", fails=True) == f"out of date: {path}. Run: make sql\n"
     (tree.root / path).unlink()
-    assert tree.build("--check", fails=True) == f"not what sql/ makes: {path}. Mend it: make sql\n"
+    assert tree.build("--check", fails=True) == f"out of date: {path}. Run: make sql\n"
     tree.build()
     assert tree.files() == built
 
 
-MISTAKES: dict[str, tuple[Callable[[Tree], object], str]] = {
+INVALID_SOURCES: dict[str, tuple[Callable[[Tree], object], str]] = {
     "no manifest": (
         lambda tree: (tree.root / "sql/manifest.txt").unlink(),
         "sql/manifest.txt is missing",
@@ -163,7 +163,7 @@ MISTAKES: dict[str, tuple[Callable[[Tree], object], str]] = {
     ),
     "not there": (
         lambda tree: (tree.root / "sql/views/things.sql").unlink(),
-        "lists views/things.sql, which is not there",
+        "lists views/things.sql, which does not exist",
     ),
     "twice": (
         lambda tree: tree.add("views/things.sql", VIEW),
@@ -179,28 +179,28 @@ MISTAKES: dict[str, tuple[Callable[[Tree], object], str]] = {
     ),
     "name": (
         lambda tree: tree.add("functions/x.sql", FUNCTION.format(name="y", text="")),
-        "sql/functions/x.sql makes ['y'], not x",
+        "sql/functions/x.sql creates ['y'], not x",
     ),
     "two public functions": (
         lambda tree: tree.add(
             "functions/x.sql",
             FUNCTION.format(name="x", text="") + FUNCTION.format(name="y", text=""),
         ),
-        "sql/functions/x.sql makes ['x', 'y'], not x",
+        "sql/functions/x.sql creates ['x', 'y'], not x",
     ),
     "overload": (
         lambda tree: tree.add(
             "functions/x.sql",
             FUNCTION.format(name="x", text="") + FUNCTION.format(name="_x", text="") * 2,
         ),
-        "sql/functions/x.sql: sql/functions/x.sql makes _x already",
+        "sql/functions/x.sql: sql/functions/x.sql already creates _x",
     ),
     "made elsewhere": (
         lambda tree: tree.add(
             "functions/x.sql",
             FUNCTION.format(name="x", text="") + FUNCTION.format(name="_finish_release", text=""),
         ),
-        "sql/functions/x.sql: sql/functions/_finish_release.sql makes _finish_release already",
+        "sql/functions/x.sql: sql/functions/_finish_release.sql already creates _finish_release",
     ),
     "replace": (
         lambda tree: tree.add("views/x.sql", "create view x as select 1 as one;"),
@@ -225,8 +225,8 @@ MISTAKES: dict[str, tuple[Callable[[Tree], object], str]] = {
 }
 
 
-@pytest.mark.parametrize(("make", "message"), MISTAKES.values(), ids=MISTAKES.keys())
-def test_mistakes(make: Callable[[Tree], object], message: str, tree: Tree) -> None:
+@pytest.mark.parametrize(("make", "message"), INVALID_SOURCES.values(), ids=INVALID_SOURCES.keys())
+def test_invalid_sources(make: Callable[[Tree], object], message: str, tree: Tree) -> None:
     tree.build()
     built = tree.files()
     make(tree)
@@ -237,7 +237,7 @@ def test_mistakes(make: Callable[[Tree], object], message: str, tree: Tree) -> N
     assert tree.read("sql/pgq_sql.sql") == built["sql/pgq_sql.sql"].decode()
 
 
-def test_private_helpers_may_stand_with_their_function(tree: Tree) -> None:
+def test_private_helpers_may_share_a_file(tree: Tree) -> None:
     helper = FUNCTION.format(name="_x_part", text="")
     tree.add("functions/x.sql", helper + FUNCTION.format(name="x", text=""))
     tree.build()
@@ -256,12 +256,12 @@ def test_frozen(tree: Tree) -> None:
     assert tree.build() == ""
 
     tree.function("hello", "two")
-    sealed = tree.files()
+    checksums = tree.files()
     for options in ((), ("--check",), ("--freeze",)):
-        told = tree.build(*options, fails=True)
-        assert "release 0001 is frozen and sql/ differs from it. Begin the next one" in told
-        assert "migrations/releases/0002/up.sql" in told
-    assert tree.files() == sealed
+        result = tree.build(*options, fails=True)
+        assert "release 0001 is frozen and sql/ differs from it. Begin the next one" in result
+        assert "migrations/releases/0002/up.sql" in result
+    assert tree.files() == checksums
 
 
 def test_a_frozen_file_that_was_edited(tree: Tree) -> None:
@@ -275,12 +275,12 @@ def test_a_frozen_file_that_was_edited(tree: Tree) -> None:
     for spoil in edit:
         spoil()
         for options in ((), ("--check",), ("--freeze",)):
-            told = tree.build(*options, fails=True)
-            assert told == f"{path} was changed after its release: git checkout -- {path}\n"
+            result = tree.build(*options, fails=True)
+            assert result == f"{path} was changed after its release: git checkout -- {path}\n"
 
 
 def test_what_cannot_be_frozen(tree: Tree) -> None:
-    assert "Mend it: make sql" in tree.build("--freeze", fails=True)
+    assert "Run: make sql" in tree.build("--freeze", fails=True)
     tree.build()
     (tree.root / "migrations/versions/0001_initial.py").unlink()
     assert "versions/0001_<name>.py is missing" in tree.build("--freeze", fails=True)
@@ -297,7 +297,7 @@ def test_freeze_rejects_a_wrong_schema_version(tree):
 
 @pytest.fixture
 def two_releases(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Iterator[Tree]:
-    """0001 is frozen; 0002 adds a column, a table, a function, and says another hello."""
+    """Release 0001 is frozen; 0002 adds a column and a function, and changes another function."""
     tree.build()
     tree.build("--freeze")
     first = {path: text for path, text in tree.files().items() if "0001" in path}
@@ -354,12 +354,12 @@ def test_releases_follow_each_other(
     assert _install.migrate(empty_database) == _install.Change("base", "0002")
     assert look() == second
 
-    # The psql file installs at once what the releases reach step by step.
+    # The file for psql gives the same schema as the releases.
     go("base")
     psql(empty_database, "-f", two_releases.root / "sql/pgq_sql.sql")
     assert look() == second
 
-    # Alembic takes over, goes all the way down and up again, one revision at a time.
+    # Alembic continues from there, one revision at a time.
     config = Config()
     config.set_main_option("script_location", str(two_releases.root / "migrations"))
     steps: list[tuple[Callable[[Config, str], None], str, catalog.Catalog]] = [

@@ -1,4 +1,4 @@
-"""The public names of the package, and the page that shows them with their signatures."""
+"""The Python reference covers every public name."""
 
 from __future__ import annotations
 
@@ -10,15 +10,14 @@ from types import FunctionType
 import pytest
 
 import pgq_sql
-from build_python_reference import MEND, MODULES, PAGE, public, render
+from build_python_reference import FIX, MODULES, PAGE, public, render
 
 TEXT = PAGE.read_text()
 TITLES = re.findall(r"^#{3,4} (.*)$", TEXT, re.MULTILINE)
 
 
 def test_the_reference_is_fresh() -> None:
-    """A change of names, signatures or meanings is to be seen in a diff of the page."""
-    assert render() == TEXT, f"the reference is stale; mend: {MEND}"
+    assert render() == TEXT, f"the reference is stale; fix: {FIX}"
 
 
 def test_the_reference_has_every_name() -> None:
@@ -43,7 +42,7 @@ def test_the_reference_has_every_method_of_the_clients() -> None:
 
 
 @pytest.mark.parametrize("module", ["pgq_sql", *MODULES])
-def test_every_name_has_a_meaning(module: str) -> None:
+def test_every_name_has_a_docstring(module: str) -> None:
     silent = []
     for name, value in public(importlib.import_module(module)).items():
         members = vars(value) if isinstance(value, type) else {}

@@ -1,8 +1,8 @@
-"""The sources under sql/ keep one form, so that a reader knows where to look for what.
+"""The sources under sql/ follow one format and the layer order of the manifest.
 
-A function's file: a header (`-- name: one sentence.`, then Locks, Raises and, if need be, Notes),
-the function with all its attributes before the body, and its comment. One function per file,
-except that private helpers of a public function may stand with it.
+A function's file has a header (`-- name: one sentence.`, then Locks, Raises and optionally Notes),
+the function with all attributes before the body, and its comment. A file defines one function, and
+optionally private helpers for it.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ ATTRIBUTES = {
 
 
 def layout_problems(text: str) -> Iterator[str]:
-    """Faults of any source file: width, white space, letter case, names that tie it down."""
+    """Yield problems of any source file: width, white space, letter case, a fixed schema name."""
     lines = text.split("\n")
     if lines[-1] or text.endswith("\n\n"):
         yield "does not end with one newline"
@@ -49,7 +49,7 @@ def layout_problems(text: str) -> Iterator[str]:
             yield f"line {number}: and/or ends the line instead of leading the next"
     for kind, word in deep_tokens(text):
         if kind == "string" and word.startswith("'") and "\\" in word:
-            # Which sessions with standard_conforming_strings = off read differently.
+            # Its meaning would depend on standard_conforming_strings.
             yield f"a backslash in a plain string: {word}"
         if kind != "word":
             continue
@@ -113,20 +113,20 @@ def function_problems(text: str, name: str) -> Iterator[str]:
 
 
 def attribute_problems(statement: list[tuple[str, str]]) -> Iterator[str]:
-    """Faults of one create function: the contract stands before the body, whole."""
+    """Yield problems of a CREATE FUNCTION statement: all attributes must precede the body."""
     private = any(token.startswith("_") for _, token in statement[:5])
     places = (n for n, (_, token) in enumerate(statement) if token == "return" or token[0] == "$")
     body = next(places, None)
     if body is None:
         yield "no body"
         return
-    # A body in SQL is parsed when it is created: no search_path decides what its names mean.
+    # A `return` body is parsed at creation, so it does not depend on search_path.
     quoted = statement[body][1] != "return"
     if quoted and body != len(statement) - 1:
         yield "attributes after the body"
     contract = " ".join(token for _, token in statement[:body])
     for what, pattern in ATTRIBUTES.items():
-        # A private function runs as the public one that calls it: as the owner.
+        # A private function inherits the owner's privileges from its public caller.
         spared = (private and what == "security") or (not quoted and what == "search_path")
         if not re.search(pattern, contract) and not spared:
             yield f"no {what} before the body"
