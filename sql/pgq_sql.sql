@@ -15,13 +15,13 @@ begin isolation level read committed;
 
 set local pgq_install.schema = :'schema';
 
--- Before any upgrade or downgrade, whichever way it is run. The caller has opened a transaction
--- and said in it: set local pgq_install.schema = '<name>'. All settings made here end with it.
+-- Begins every migration. The caller has opened a transaction and run
+-- set local pgq_install.schema = '<name>'. The settings made here end with the transaction.
 do $$
 declare
   target constant text := coalesce(current_setting('pgq_install.schema', true), '');
   owner text;
-  strangers text;
+  other_roles text;
   release text;
 begin
   if target = '' then
@@ -39,8 +39,8 @@ begin
       using errcode = 'feature_not_supported', hint = 'Upgrade the server.';
   end if;
 
-  -- One upgrade of a schema at a time: before the schema is looked for, so that all but the first
-  -- find it. Somebody's own lock_timeout is respected; without one nobody waits for ever.
+  -- Serialize migrations before checking for the schema, so that only the first one creates it.
+  -- The caller's lock_timeout applies; the default is one minute.
   perform set_config('pgq_install.lock_timeout', current_setting('lock_timeout'), true);
   if current_setting('lock_timeout') = '0' then
     perform set_config('lock_timeout', '1min', true);
@@ -50,7 +50,7 @@ begin
   exception when lock_not_available then
     raise exception 'another upgrade of schema % is still running', quote_ident(target)
       using errcode = 'lock_not_available',
-        hint = 'Run this again when it has ended; lock_timeout says how long to wait.';
+        hint = 'Run this again when it has ended; lock_timeout sets how long to wait.';
   end;
 
   select pg_get_userbyid(nspowner) into owner from pg_namespace where nspname = target;
@@ -68,21 +68,22 @@ begin
     raise exception 'schema % belongs to %, not to %',
       quote_ident(target), quote_ident(owner), quote_ident(current_user)
       using errcode = 'insufficient_privilege',
-        hint = format('Choose another schema name, or connect as %I.', owner);
+        hint = format('Connect as %I, or install into another schema.', owner);
   end if;
 
-  -- The functions run with their owner's rights and find what they use in this schema: whoever
-  -- could add something to it could do all that the owner can.
+  -- The functions run as their owner and resolve names in this schema. A role that can create
+  -- objects in it could therefore gain the owner's privileges.
   select string_agg(
     case grantee when 0 then 'public' else quote_ident(pg_get_userbyid(grantee)) end, ', ')
-  into strangers
+  into other_roles
   from pg_namespace, aclexplode(nspacl)
   where nspname = target and privilege_type = 'CREATE' and grantee <> nspowner;
-  if strangers is not null then
-    raise exception 'others may create objects in schema %: %', quote_ident(target), strangers
+  if other_roles is not null then
+    raise exception 'other roles can create objects in schema %: %',
+      quote_ident(target), other_roles
       using errcode = 'insufficient_privilege',
         hint = format('Choose another schema name, or: revoke create on schema %I from %s;',
-          target, strangers);
+          target, other_roles);
   end if;
 
   if obj_description((select oid from pg_namespace where nspname = target), 'pg_namespace') is null
@@ -91,16 +92,16 @@ begin
       'The job queue pgq_sql: its functions and views are the interface, its tables are private.');
   end if;
 
-  -- The releases name no schema.
+  -- The SQL of the releases uses unqualified names.
   perform set_config('pgq_install.search_path', current_setting('search_path'), true);
   perform set_config('search_path', format('%I, pg_temp', target), true);
 
-  -- Alembic's own table says which release is there, however it came.
+  -- Every install method records the release in Alembic's version table.
   if to_regclass(format('%I.alembic_version', target)) is not null then
     execute format('select string_agg(version_num, '', '' order by version_num)
       from %I.alembic_version', target) into release;
   end if;
-  -- After TRUNCATE or a schema-only restore that table is empty, and the functions say it.
+  -- After TRUNCATE or a schema-only restore that table is empty, so read it from the functions.
   if release is null and to_regproc('_finish_release') is not null then
     release := schema_version();
     insert into alembic_version (version_num) values (release);
@@ -113,8 +114,8 @@ begin
   if current_setting('pgq_install.release') <> 'base' then
     raise exception 'schema % is at %, this script starts from base',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Make one that starts there: pgq sql --from %s, or '
-        'from_="%1$s" in a revision.', current_setting('pgq_install.release'));
+      using errcode = 'JQ006', hint = format('Generate a script for that release: pgq sql --from '
+        '%s, or from_="%1$s" in a revision.', current_setting('pgq_install.release'));
   end if;
 end $$;
 

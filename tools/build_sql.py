@@ -21,7 +21,8 @@ from graphlib import TopologicalSorter
 from pathlib import Path
 
 from pgq_sql._schema import _install
-from pgq_sql._schema._releases import BASE, FIRST, split
+from pgq_sql._schema._releases import BASE, FIRST, comments_in
+from pgq_sql._schema._split import split
 
 ROOT = Path(__file__).resolve().parents[1]
 SINGLE = "sql/pgq_sql.sql"
@@ -168,6 +169,8 @@ def build(root: Path) -> dict[str, str]:
         drops = "".join(f"drop {each.kind} {each.name};\n" for each in reversed(made))
         files[f"{folder}/up.sql"] = BANNER + "\n" + tables
         files[f"{folder}/down.sql"] = BANNER + "\n" + drops
+    else:
+        files[f"{folder}/comments.sql"] = BANNER + "\n".join(["", *comments_in(split(tables)), ""])
     for name in ("up", "down"):
         path = f"{folder}/{name}.sql"
         if path not in files and not (root / path).exists():

@@ -5,7 +5,8 @@
 -- its locks together; if it fails, it releases them and pauses. The limit is below
 -- deadlock_timeout, so a caller that locks in another order is not aborted.
 --
--- `locks` is an array of {relation, mode}, in locking order.
+-- `locks` is an array of {relation, mode}, in locking order. Besides the modes of LOCK TABLE there
+-- are `view`, to replace a view, and `comment`, which blocks neither readers nor writers.
 create function _lock_for_migration(locks text[])
 returns void
 language plpgsql
@@ -24,11 +25,12 @@ begin
     attempt_limit := least(interval '40 ms' * 2 ^ (attempt % 4), deadlock_timeout / 2);
     begin
       -- PostgreSQL cancels an autovacuum only for a request that has waited deadlock_timeout.
-      -- This mode conflicts with autovacuum, but not with readers or writers.
+      -- This mode conflicts with autovacuum, but not with readers or writers. On a small table,
+      -- autovacuum ends quickly by itself.
       perform set_config('lock_timeout', ceil(1000 * extract(epoch from
         least(deadlock_timeout * 1.5, timeout::interval)))::text, true);
       foreach item slice 1 in array locks loop
-        if item[2] not in ('view', 'access share') then
+        if pg_total_relation_size(item[1]) > 1000000 or pg_partition_root(item[1]) is not null then
           execute format('lock table %I in share update exclusive mode', item[1]);
         end if;
       end loop;
@@ -41,7 +43,8 @@ begin
           -- This changes nothing. LOCK TABLE would also lock the tables that the view reads.
           execute format('alter view %I reset (check_option)', item[1]);
         else
-          execute format('lock table %I in %s mode', item[1], item[2]);
+          execute format('lock table %I in %s mode', item[1],
+            replace(item[2], 'comment', 'share update exclusive'));
         end if;
       end loop;
       perform set_config('lock_timeout', timeout, true);

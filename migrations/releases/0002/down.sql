@@ -6,8 +6,9 @@ do $$ begin perform _require_read_committed('a downgrade'); end $$;
 do $$
 begin
   perform _lock_for_migration('{
-    {queue, access share}, {job, access share}, {dead_job, access share}, {dedup, access share},
-    {schedule, access share}, {subscription, access share}, {access_grant, access exclusive},
+    {job, comment}, {dead_job, comment}, {dedup, comment}, {link, comment}, {mark, comment},
+    {lane, comment}, {throttle, comment}, {passed_over, comment}, {schedule, comment},
+    {subscription, comment}, {routine, comment}, {queue, comment}, {access_grant, access exclusive},
     {queues, view}, {subscriptions, view}, {dedup_keys, view}, {schedules, view},
     {all_jobs, view}, {jobs, view}, {dead_jobs, view}, {done_jobs, view},
     {link, share}, {done_job, access exclusive}, {done_job_legacy, access exclusive}}');
@@ -33,7 +34,6 @@ declare
 begin
   if to_regclass(format('%I.done_job_forever', current_schema())) is null then
     create table done_job_forever partition of done_job for values from ('infinity') to (maxvalue);
-    comment on table done_job_forever is 'History that is kept forever.';
   else
     alter table done_job_forever no inherit done_job_legacy;
     alter table done_job attach partition done_job_forever for values from ('infinity') to (maxvalue);
@@ -126,11 +126,3 @@ $$;
 
 drop table done_job_expiring, done_job_permanent, done_job_legacy;
 drop sequence epoch;
-
-comment on sequence timeline is
-  'The timeline of the server on which the queues were last in use. Written by whoever is first.';
-comment on table done_job is
-  'History: jobs that were acked or cancelled, by the day on which they may go. Written by ack, '
-  'ack_many, pop and cancel (_keep); its days are dropped by sweep.';
-comment on column done_job.keep_until is 'Until then views show it; its day is dropped after that.';
-comment on column access_grant.role is 'An existing role.';

@@ -4,8 +4,6 @@
 -- since a token was issued.
 create sequence epoch minvalue 0;
 
-comment on sequence epoch is 'The high 32 bits of new tokens. Written by _start_epoch.';
-
 do $$
 begin
   perform setval('epoch', greatest(
@@ -19,8 +17,9 @@ end $$;
 do $$
 begin
   perform _lock_for_migration('{
-    {queue, access share}, {job, access share}, {dead_job, access share}, {dedup, access share},
-    {schedule, access share}, {subscription, access share}, {access_grant, access exclusive},
+    {job, comment}, {dead_job, comment}, {dedup, comment}, {link, comment}, {mark, comment},
+    {lane, comment}, {throttle, comment}, {passed_over, comment}, {schedule, comment},
+    {subscription, comment}, {routine, comment}, {queue, comment}, {access_grant, access exclusive},
     {queues, view}, {subscriptions, view}, {dedup_keys, view}, {schedules, view},
     {all_jobs, view}, {jobs, view}, {dead_jobs, view}, {done_jobs, view},
     {done_job, access exclusive}}');
@@ -49,16 +48,9 @@ alter table access_grant
   add column role_oid oid,
   add column table_oid oid,
   add column prior_grants text[] not null default '{}';
-comment on column access_grant.role_oid is
-  'Distinguishes the role from a later role of the same name.';
-comment on column access_grant.table_oid is
-  'OID of this table when role_oid was recorded. After a restore it differs, and role_oid is void.';
-comment on column access_grant.prior_grants is
-  'Objects that the role could already read by a plain GRANT. revoke_access leaves those alone.';
 
 -- The existing history partitions become children of done_job_legacy; their rows are not read.
 create table done_job_legacy (like done_job including indexes);
-comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
 
 do $$
 declare
@@ -77,8 +69,6 @@ for values from ('infinity') to (maxvalue);
 
 alter table done_job_permanent replica identity full;
 
-comment on table done_job_permanent is 'History that is kept forever.';
-
 create table done_job_expiring partition of done_job
 for values from (minvalue) to ('infinity')
 partition by list ((
@@ -90,8 +80,6 @@ partition by list ((
 alter table done_job_expiring replica identity full;
 
 create index done_job_expiry_day on done_job_expiring (((keep_until at time zone 'UTC')::date));
-
-comment on table done_job_expiring is 'History that expires.';
 
 do $$
 declare
@@ -132,14 +120,6 @@ begin
     execute statement;
   end loop;
 end $$;
-
-comment on sequence timeline is
-  'The WAL timeline on which the queues were last used. Written by _enter_timeline.';
-comment on table done_job is
-  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_keep); '
-  'expired rows are removed by sweep.';
-comment on column done_job.keep_until is 'Views show the job until then.';
-comment on column access_grant.role is 'Name of the role, quoted as an identifier where necessary.';
 
 -- Calls that began under release 0001 continue in its private functions, which stay until the next
 -- release. These ones must follow the changes above.

@@ -7,12 +7,14 @@ then the comments and routines of N-1, so no function is written twice.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib import resources
 from importlib.resources.abc import Traversable
 from itertools import pairwise
 from typing import NamedTuple
+
+from ._split import split
 
 BASE = "base"
 """The state before the first release: no schema."""
@@ -64,7 +66,7 @@ def upgrade(release: str) -> list[str]:
     older = _drop(_functions(_before(previous)) - _functions(previous) - kept)
     retired = _drop(_functions(previous) - kept)
     if_new = f"if current_setting('pgq_install.release') = '{BASE}' then {retired} end if;"
-    return [_online(tables, (*routines, older, if_new, finish))]
+    return [_online(tables, (*_comments(release), *routines, older, if_new, finish))]
 
 
 def downgrade(release: str) -> list[str]:
@@ -74,7 +76,16 @@ def downgrade(release: str) -> list[str]:
         return [*tables]
     *routines, finish = _routines(_before(release))
     added = _drop(_functions(release) - _functions(_before(release)))
-    return [_online(tables, (*routines, added, finish))]
+    return [_online(tables, (*_comments(_before(release)), *routines, added, finish))]
+
+
+def comments_in(statements: Iterable[str]) -> list[str]:
+    """Return the COMMENT ON statements among `statements`."""
+    return [each for each in statements if re.match(r"(--.*\s+)*comment on ", each)]
+
+
+def _comments(release: str) -> list[str]:
+    return comments_in(read(f"{release}/{'up' if release == FIRST else 'comments'}.sql"))
 
 
 def _before(release: str) -> str:
@@ -113,61 +124,3 @@ def read(path: str) -> tuple[str, ...]:
 
 def _folder() -> Traversable:
     return resources.files("pgq_sql._migrations.releases")
-
-
-# Matches a semicolon and every construct that can contain one. A dollar quote or the E of E'…' must
-# not continue an identifier: a$b$c is one name.
-_TOKEN = re.compile(
-    r"""(?P<space>\s+|--[^\n]*)
-      | (?P<comment>/\*)
-      | (?P<dollar>(?<![\w$])\$(?:[^\W\d]\w*)?\$)
-      | (?P<escaped>(?<![\w$])[eE]'(?:[^'\\]|\\.|'')*')
-      | (?P<quoted>'[^']*'|"[^"]*")
-      | (?P<atomic>(?<![\w$])begin\s+atomic(?![\w$]))
-      | (?P<end>;)
-      | (?P<open>(?<![\w$])[eE]'|['"])
-      | (?P<other>[\w$]+|.)""",
-    re.VERBOSE | re.DOTALL | re.IGNORECASE,
-)
-
-
-def split(text: str) -> Iterator[str]:
-    """Split SQL into statements, each with its leading comments and its semicolon."""
-    start = at = 0
-    empty = True
-    while token := _TOKEN.match(text, at):
-        at = token.end()
-        match token.lastgroup:
-            case "space":
-                continue
-            case "comment":
-                at = _comment_end(text, at)
-                continue
-            case "dollar":
-                at = text.find(token[0], at) + len(token[0])
-                if at < token.end():
-                    raise ValueError(f"{token[0]} is not closed")
-            case "open":
-                raise ValueError(f"{token[0][-1]} is not closed")
-            case "atomic":
-                raise ValueError("bodies in `begin atomic … end` are not understood, use $$ … $$")
-            case "end":
-                if not empty:
-                    yield text[start:at].strip()
-                start, empty = at, True
-                continue
-        empty = False
-    if not empty:
-        raise ValueError(f"no semicolon after: {text[start:].strip()[:60]}")
-
-
-def _comment_end(text: str, at: int) -> int:
-    """Return the end of a block comment, which may contain nested ones."""
-    depth = 1
-    while depth:
-        edge = re.compile(r"/\*|\*/").search(text, at)
-        if edge is None:
-            raise ValueError("/* is not closed")
-        depth += 1 if edge[0] == "/*" else -1
-        at = edge.end()
-    return at

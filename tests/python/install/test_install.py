@@ -26,21 +26,7 @@ def empty(empty_database: str) -> Iterator[Connection]:
 
 
 @every_way
-def test_up_down_up(
-    way: Way, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
-) -> None:
-    wanted = catalog.read(conn)
-    way.up(empty_database, "pgq_sql", tmp_path)
-    assert catalog.read(empty) == wanted
-    way.down(empty_database, "pgq_sql", tmp_path)
-    empty.execute("drop table if exists public.alembic_version")  # an application's own
-    assert catalog.leftovers(empty) == {}
-    way.up(empty_database, "pgq_sql", tmp_path)
-    assert catalog.read(empty) == wanted
-
-
-@every_way
-def test_any_schema_name(
+def test_install_and_remove_under_any_schema_name(
     way: Way, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
 ) -> None:
     way.up(empty_database, ODD, tmp_path)

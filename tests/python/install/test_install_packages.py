@@ -79,10 +79,16 @@ class Environment:
         return run(self.bin / program, *arguments, dsn=dsn, cwd=self.folder, fails=fails, env=env)
 
 
-@pytest.fixture(params=["wheel", "sdist", "editable"])
-def environment(request: pytest.FixtureRequest, packages: Packages, tmp_path: Path) -> Environment:
+@pytest.fixture(
+    params=[
+        "wheel",
+        *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("sdist", "editable")),
+    ],
+    scope="module",
+)
+def environment(request, packages, tmp_path_factory) -> Environment:
     """One environment for each form of the package."""
-    return Environment(tmp_path, packages.of(request.param))
+    return Environment(tmp_path_factory.mktemp("venv"), packages.of(request.param))
 
 
 def test_up_and_down_from_anywhere(
@@ -146,24 +152,26 @@ def test_package_contents(packages: Packages) -> None:
 
 # Runs in an environment that has only the core dependencies.
 CORE = """\
-import importlib, pkgutil, sys
+import importlib, pathlib
 from importlib.metadata import distributions
 
 names = {one.name.lower().replace("_", "-") for one in distributions()}
 assert names <= {"pgq-sql", "psycopg", "psycopg-binary", "typing-extensions"}, names
 import pgq_sql, pgq_sql.alembic, pgq_sql.testing
-from pgq_sql import _install
+from pgq_sql._schema import _install
 
 for name in pgq_sql.__all__:
     getattr(pgq_sql, name)
 unimportable = set()
-for module in pkgutil.walk_packages(pgq_sql.__path__, "pgq_sql."):
-    if "_migrations" in module.name or module.name.endswith("__main__"):
+root = pathlib.Path(pgq_sql.__file__).parent
+for path in root.rglob("*.py"):
+    name = ".".join(path.relative_to(root.parent).with_suffix("").parts).removesuffix(".__init__")
+    if "_migrations" in name or name.endswith("__main__"):
         continue
     try:
-        importlib.import_module(module.name)
+        importlib.import_module(name)
     except (ModuleNotFoundError, SystemExit):
-        unimportable.add(module.name)
+        unimportable.add(name)
 print(*unimportable)
 with pgq_sql.Client() as client:
     _install.migrate()
@@ -185,7 +193,7 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     alone = Environment(tmp_path, packages.of("wheel"), lent=[str(lent)])
     unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
     assert "pgq_sql.demo" in unimportable
-    of_extras = re.compile(r"pgq_sql\.(_?cli\w*|demo|metrics|tracing)")
+    of_extras = re.compile(r"pgq_sql\.(cli\b.*|demo|metrics|tracing)")
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     refused = alone.run("pgq", "version", fails=True)
     assert refused.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"

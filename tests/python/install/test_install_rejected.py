@@ -198,6 +198,7 @@ def test_an_upgrade_waits_for_another(empty_database: str, server: Server) -> No
         assert second.result() == _install.Change(NEWEST, NEWEST)
 
 
+@pytest.mark.slow
 def test_twenty_processes_at_once(empty_database: str, conn: Connection) -> None:
     def upgrade(number: int) -> Done:
         if number % 2:

@@ -190,11 +190,20 @@ def test_jobs_of_the_new_release_finish_after_a_downgrade(
     finish_jobs(roles)
 
 
+def without_retired(conn, fresh):
+    """Return the catalog without the old private functions, which stay for one release."""
+    upgraded = catalog.read(conn)
+    for name in upgraded["functions"].keys() - fresh["functions"].keys():
+        assert name.startswith("_")
+        del upgraded["functions"][name]
+    return upgraded
+
+
 def test_empty_catalog_equals_a_fresh_one(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
     previous = catalog.read(conn)
     for _ in range(2):
         migrate(conn)
-        assert catalog.read(conn) == fresh_catalog
+        assert without_retired(conn, fresh_catalog) == fresh_catalog
         migrate(conn, NEWEST, PREVIOUS)
         assert catalog.read(conn) == previous
 
@@ -202,7 +211,7 @@ def test_empty_catalog_equals_a_fresh_one(conn: Connection, fresh_catalog: catal
 def test_upgrade_drops_empty_partitions(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
     conn.execute("select create_queue('q', keep_done => '3 days')")
     migrate(conn)
-    assert catalog.read(conn) == fresh_catalog
+    assert without_retired(conn, fresh_catalog) == fresh_catalog
 
 
 def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:

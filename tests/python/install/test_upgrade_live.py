@@ -28,7 +28,14 @@ select enqueue('q') from generate_series(1, 30);
 select enqueue('unused');
 select claim('q', 'w', 4);
 select ack(1, 1);
+create function public.pause() returns trigger language plpgsql
+  as $$ begin perform pg_advisory_xact_lock_shared(tg_relid::bigint); return null; end $$;
+create trigger pause before insert on dedup execute function public.pause();
+create trigger pause before insert on link execute function public.pause();
+create trigger pause before insert on lane execute function public.pause();
+create trigger pause before delete on dead_job execute function public.pause();
 """
+PAUSE = "select pg_advisory_xact_lock('{}'::regclass::bigint)"
 
 # Each call returns true on success, and can be repeated.
 CALLS = {
@@ -210,17 +217,15 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
     [
         pytest.param(
             "select job_id > 0 from enqueue('q', dedup_key => 'k')",
-            "lock dedup in share mode",
+            PAUSE.format("dedup"),
             0,
             id="enqueue",
         ),
-        pytest.param(
-            CALLS["depends_on"], "lock link in share mode", 0, id="enqueue with depends_on"
-        ),
+        pytest.param(CALLS["depends_on"], PAUSE.format("link"), 0, id="enqueue with depends_on"),
         # A session's first claim from a queue runs maintenance, which deletes from dead_job.
         pytest.param(
             "select count(*) = 1 from claim('unused', 'w')",
-            "lock dead_job in share mode",
+            PAUSE.format("dead_job"),
             0,
             id="claim",
         ),
@@ -228,7 +233,7 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
         pytest.param(ACK, None, 1, id="ack before history insert"),
         pytest.param("select cancel(31) = 'cancelled'", None, 1, id="cancel into empty partition"),
         pytest.param(
-            CALLS["create_queue"], "lock lane in share mode", 0, id="create_queue before insert"
+            CALLS["create_queue"], PAUSE.format("lane"), 0, id="create_queue before insert"
         ),
         pytest.param(
             "select create_queue('new', keep_done => '99 days')",
@@ -237,7 +242,7 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
             id="create_queue before new partition",
         ),
         pytest.param("select alter_queue('q', keep_done => '99 days')", None, 0, id="alter_queue"),
-        pytest.param(CALLS["sweep"], "lock dead_job in share mode", 0, id="sweep"),
+        pytest.param(CALLS["sweep"], PAUSE.format("dead_job"), 0, id="sweep"),
         pytest.param(CALLS["get_job"], None, 0, id="get_job"),
         # The old bodies of these two do not read done_job_legacy; docs/howto/upgrade.md says so.
         pytest.param("select count(*) = 10 from list_jobs('q', n => 10)", None, 0, id="list_jobs"),

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
     from bench.harness.result import Result
     from bench.harness.scenario import Scenario
+
     from support.servers import Server
 
     Measure = Callable[[Scenario], Result]

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from bench.harness.result import Result
     from bench.harness.scenario import Scenario
     from bench.harness.server import Server as Measured
+
     from support.servers import Server
 
     Measure = Callable[[Scenario], Result]

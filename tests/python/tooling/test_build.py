@@ -313,7 +313,10 @@ def two_releases(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Iterator[Tree]:
         "migrations/releases/0002/down.sql",
         "drop function bye;\ndrop view things;\nalter table thing drop column note;\n",
     )
-    assert tree.build() == "wrote migrations/releases/0002/routines.sql\nwrote sql/pgq_sql.sql\n"
+    assert tree.build() == (
+        "wrote migrations/releases/0002/routines.sql\n"
+        "wrote migrations/releases/0002/comments.sql\nwrote sql/pgq_sql.sql\n"
+    )
     assert "versions/0002_<name>.py is missing" in tree.build("--freeze", fails=True)
     version = tree.read("migrations/versions/0001_initial.py")
     version = version.replace('revision = "0001"\ndown_revision = None',

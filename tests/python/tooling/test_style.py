@@ -8,6 +8,7 @@ optionally private helpers for it.
 from __future__ import annotations
 
 import re
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import pytest
@@ -181,6 +182,25 @@ def test_type(path: Path) -> None:
 @pytest.mark.parametrize("path", VIEWS, ids=name_of)
 def test_view(path: Path) -> None:
     must_be_empty(relation_problems(path.read_text(), path.stem, "view"))
+
+
+def test_functions_call_only_their_own_folder_and_lower_layers():
+    sections = (SQL / "manifest.txt").read_text().split("\n# Layer ")
+    layer = {
+        folder: number
+        for number, section in enumerate(sections)
+        for folder in re.findall(r"functions/(\w+)/", section)
+    }
+    texts = {path: path.read_text() for path in FUNCTIONS}
+    home = {name: path.parent.name for path in texts for name in defined(texts[path], "function")}
+    wrong = {
+        f"{path.parent.name}/{path.stem} calls {home[word]}/{word}"
+        for path, text in texts.items()
+        for (_, word), (_, following) in pairwise(deep_tokens(text))
+        if following == "(" and home.get(word, path.parent.name) != path.parent.name
+        if layer[home[word]] >= layer[path.parent.name]
+    }
+    assert sorted(wrong) == []
 
 
 GOOD = """\
