@@ -81,7 +81,7 @@ begin
     update job j
     set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
-      turn = case when j.group_key is not null then 1 else j.turn end,
+      turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
       worker = _claim_grouped.worker,
       lease_until = clock + coalesce(
         _claim_grouped.visibility_timeout,
@@ -121,7 +121,7 @@ begin
       c.max_attempts,
       case when c.settings = target.version then target.max_attempts
         else (select q.max_attempts from queue q where q.version = c.settings) end),
-    ((c.lane_id & 65535) - 32768)::integer, c.group_key,
+    _priority_of(c.lane_id), c.group_key,
     case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
     c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
     nullif(c.children, 0)

@@ -29,7 +29,7 @@ begin
   set turn = case when j.group_key is not null then j.turn end,
     children = (select count(*) from link l where l.job_id = j.id and l.child)
   where j.id = any (locked)
-    and j.turn < 3
+    and not _is_parked(j.turn)
     and j.run_at < 'infinity'
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);

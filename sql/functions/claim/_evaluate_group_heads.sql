@@ -24,14 +24,14 @@ begin
     next_ones := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (0), (2)) line (turn)
+      cross join (values (_turn_queued()), (_turn_unparked())) line (turn)
       cross join lateral (
-        select j.id, j.linked and j.children is null as unjudged
+        select j.id, _needs_evaluation(j.linked, j.children) as unjudged
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = line.turn
-          and j.turn <> 1
+          and j.turn <> _turn_holds_slot()
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id

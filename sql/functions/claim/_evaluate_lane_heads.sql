@@ -31,14 +31,13 @@ begin
     from (
       select distinct l.id
       from lane l
-      where l.id between _evaluate_lane_heads.queue_id << 16 and (_evaluate_lane_heads.queue_id << 16) + 65535
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
     ) lane
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
       select j.id,
-        (j.linked and j.turn is not null and j.children is null) is true as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unjudged
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0

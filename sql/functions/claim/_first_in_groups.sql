@@ -25,17 +25,17 @@ declare
     select
       case when not exists (
           select from job j
-          where (j.lane_id >> 16) = target.id
+          where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn = 1
+            and j.turn = _turn_holds_slot()
             and j.run_at >= tail
           offset 0)
         and not exists (
           select from job j
-          where (j.lane_id >> 16) = target.id
+          where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn > 1
-            and j.turn <> 1
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
           offset 0)
         and not exists (
           select from dead_job d
@@ -45,11 +45,11 @@ declare
             and d.blocks
           offset 0)
       then (
-        select case when (j.linked and j.children is null) is not true then j.ctid end
+        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = 0
+          and j.turn = _turn_queued()
           and coalesce(j.resume_at, j.run_at) >= tail
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock

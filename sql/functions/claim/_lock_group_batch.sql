@@ -3,7 +3,12 @@
 -- Locks:  their rows; as _unpark_group_jobs.
 -- Raises: nothing.
 -- Notes:  The caller holds the group's lock, and has found that its first job may run.
-create or replace function _lock_group_batch(target queue, group_key text, tail timestamptz, n integer)
+create or replace function _lock_group_batch(
+  target queue,
+  group_key text,
+  tail timestamptz,
+  n integer
+)
 returns tid[]
 language plpgsql
 volatile

@@ -36,7 +36,7 @@ begin
     into state.job_ids, state.tokens
     from (
       select distinct l.id
-      from lane l where l.id between target.id << 16 and (target.id << 16) + 65535
+      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
     ) lane
     cross join lateral (
       select r.id, r.token

@@ -37,9 +37,9 @@ declare
       from (
         select
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = 1
+          and j.turn = _turn_holds_slot()
           and j.run_at >= tail
           and j.lease_until is not null
         union all
@@ -57,22 +57,22 @@ declare
         from (
           (
             select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and (j.linked and j.children is null) is not true as ready
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 1
+              and j.turn = _turn_holds_slot()
               and j.run_at >= tail
               and j.lease_until is null
           )
           union all
           (
             select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
-              (j.linked and j.children is null) is not true and (j.expires_at <= clock) is not true
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 0
+              and j.turn = _turn_queued()
               and coalesce(j.resume_at, j.run_at) >= tail
               and coalesce(j.resume_at, j.run_at) <= clock
               and j.run_at <= clock
@@ -84,12 +84,12 @@ declare
           (
             select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
-                and (j.linked and j.children is null) is not true
+                and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 2
+              and j.turn = _turn_unparked()
               and least(j.resume_at, j.run_at) <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
@@ -99,9 +99,9 @@ declare
           (
             select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 3
+              and j.turn = _turn_parked_group()
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
             limit coalesce(run, target.group_limit)

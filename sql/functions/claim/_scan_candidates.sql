@@ -51,16 +51,14 @@ begin
     from (
       select distinct l.id
       from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
       order by l.id desc
     ) lane
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
       select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
         j.lease_until is not null as runs,
-        j.linked and j.turn is not null and j.children is null as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unjudged
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0

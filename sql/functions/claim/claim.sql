@@ -37,7 +37,7 @@ begin
     coalesce(q.max_running, q.rate_limit) is not null as limited,
     exists (
       select from lane l
-      where l.id between q.id << 16 and (q.id << 16) + 65535 and (l.ordered or l.linked)) as waits
+      where l.id between _first_lane(q.id) and _last_lane(q.id) and (l.ordered or l.linked)) as waits
   into target
   from queue q
   where q.name = claim.queue collate "C" and q.current;
@@ -60,12 +60,12 @@ begin
     -- A schedule may have made the queue's first job with a group.
     target.waits := target.waits or exists (
       select from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered);
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
   end if;
 
   if target.waits then
     select bool_or(l.ordered), bool_or(l.linked) into ordered, linked
-    from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
+    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
@@ -95,12 +95,10 @@ begin
       from (
         select distinct l.id
         from lane l
-        where l.id between target.id << 16 and (target.id << 16) + 65535
+        where l.id between _first_lane(target.id) and _last_lane(target.id)
         order by l.id desc
       ) lane
-      left join lateral (
-        select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-      ) m on m.head <= clock
+      left join _watermark(lane.id) m on m.head <= clock
       cross join lateral (
         select r.ctid
         from job r
@@ -127,7 +125,7 @@ begin
       c.max_attempts,
       case when c.settings = target.version then target.max_attempts
         else (select q.max_attempts from queue q where q.version = c.settings) end),
-    ((c.lane_id & 65535) - 32768)::integer, null::text, c.run_at, c.enqueued_at, c.lease_until,
+    _priority_of(c.lane_id), null::text, c.run_at, c.enqueued_at, c.lease_until,
     clock, c.last_error, c.parent_id, nullif(c.children, 0)
   from claimed c
   order by c.lane_id desc, c.run_at, c.id;

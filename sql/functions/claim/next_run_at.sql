@@ -24,9 +24,7 @@ begin
   return least(_next_due(target), (
     select min(first_job.run_at)
     from lane l
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(l.id) m on m.head <= clock
     cross join lateral (
       select j.run_at
       from job j
@@ -35,11 +33,11 @@ begin
         and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and j.run_at < 'infinity'
         and j.lease_until is null
-        and (j.turn is distinct from 1 or j.run_at > clock or not _blocked_in_group(j))
+        and (j.turn is distinct from _turn_holds_slot() or j.run_at > clock or not _blocked_in_group(j))
       order by j.run_at, j.id
       limit 1
     ) first_job
-    where l.id between target.id << 16 and (target.id << 16) + 65535
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
       and not target.paused
   ));
 end

@@ -13,6 +13,6 @@ returns loose_end
 language sql
 immutable
 return case when dedup_key is not null or awaited
-  then row(job_id, lane_id >> 16, dedup_key, group_key, awaited)::loose_end end;
+  then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
 comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';

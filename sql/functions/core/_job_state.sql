@@ -21,7 +21,7 @@ begin
   end if;
   select case
     when j.lease_until is not null then 'running'
-    when j.turn > 2 then 'waiting'
+    when _is_parked(j.turn) then 'waiting'
     when j.run_at = 'infinity' then 'suspended'
     when j.run_at > _now() then 'scheduled'
     else 'ready' end

@@ -45,7 +45,7 @@ begin
   end loop;
   update job j
   set linked = true,
-    turn = case when j.run_at < 'infinity' then 4 else 0 end,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
     waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
     resume_at = coalesce(j.resume_at, j.run_at),
     run_at = 'infinity'

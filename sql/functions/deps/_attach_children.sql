@@ -21,7 +21,7 @@ declare
 begin
   loop
     select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
-      j.linked and j.turn is not null and j.children is null as marked
+      j.turn is not null and _needs_evaluation(j.linked, j.children) as marked
     into parent
     from job j where j.id = _attach_children.parent_id
     for key share;

@@ -29,7 +29,7 @@ declare
 begin
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, 0)
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, _turn_queued())
       else j.turn end,
     children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
       else coalesce(j.children, 0) end

@@ -31,7 +31,7 @@ begin
     from job x
     where x.id = any (ids)
       and x.linked
-      and x.turn < 3
+      and not _is_parked(x.turn)
       and x.lease_until is null
       and x.run_at < 'infinity'
     order by x.id
@@ -59,7 +59,7 @@ begin
   -- test point: park dependents
   with held as (
     update job j
-    set turn = 4,
+    set turn = _turn_parked_dependency(),
       waits_for = others[array_position(waiting, j.id)],
       resume_at = coalesce(j.resume_at, j.run_at),
       run_at = 'infinity'

@@ -37,7 +37,7 @@ begin
     ends := ends || _cleanup_item(one.id, one.lane_id, null, one.group_key, one.awaited);
     one.resume_at := coalesce(one.resume_at, one.run_at);
     one.run_at := _register_producer(one.lane_id);
-    one.turn := 2;
+    one.turn := _turn_unparked();
     one.linked := true;
     one.children := null;
     one.awaited := null;

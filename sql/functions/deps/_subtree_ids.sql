@@ -30,7 +30,7 @@ begin
     select j.id
     from tree t
     cross join lateral (select x.id, x.turn from job x where x.id = t.id offset 0) j
-    order by case when j.turn = 4 then -j.id end nulls first, j.id);
+    order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id);
 end
 $$;
 

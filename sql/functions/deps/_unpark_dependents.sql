@@ -38,7 +38,7 @@ begin
     update job j
     set run_at = greatest(j.resume_at, stamp),
       resume_at = null,
-      turn = 2,
+      turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
       waits_for = null,
       children = null
@@ -46,7 +46,7 @@ begin
   end if;
   if cardinality(ids) < cardinality(waiting) then
     insert into passed_over (queue_id, job_id)
-    select j.lane_id >> 16, j.waits_for
+    select _queue_of(j.lane_id), j.waits_for
     from job j
     where j.id = any (array(select unnest(waiting) except select unnest(ids)))
       and j.waits_for = any (ended);

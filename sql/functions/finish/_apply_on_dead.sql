@@ -21,7 +21,7 @@ declare
 begin
   for victim in
     select j.* from job j
-    where j.id = any (ids) and j.linked and j.turn < 3 and j.lease_until is null
+    where j.id = any (ids) and j.linked and not _is_parked(j.turn) and j.lease_until is null
     order by j.id
     for update skip locked
   loop
@@ -30,7 +30,7 @@ begin
     victim.last_error := format('job %s did not succeed', lost);
     if victim.on_dead = 'hold' then
       update job j
-      set turn = 0,
+      set turn = _turn_queued(),
         waits_for = lost,
         resume_at = coalesce(j.resume_at, j.run_at),
         run_at = 'infinity',

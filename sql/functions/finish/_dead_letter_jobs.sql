@@ -28,19 +28,19 @@ begin
     select distinct x.box
     from (
       select (
-        select q.dead_letter_queue_id from queue q where q.id = j.lane_id >> 16 and q.current
+        select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
       ) as box
       from job j where j.id = any (ids)
     ) x
     where x.box is not null
     order by 1
   loop
-    perform _register_producer((box << 16) + 32768);
+    perform _register_producer(_lane_id(box));
     if exists (
       select from queue q
       where q.id = box and q.current and q.policy not in ('standard', 'short'))
     then
-      perform _add_lane((box << 16) + 32768, ordered => true);
+      perform _add_lane(_lane_id(box), ordered => true);
     end if;
     boxes := boxes || box;
   end loop;

@@ -49,7 +49,7 @@ begin
     result, last_error, done_at, keep_until
   )
   select
-    e.id, e.lane_id >> 16, (e.lane_id & 65535) - 32768, _finish_jobs.outcome,
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), _finish_jobs.outcome,
     coalesce(e.resume_at, e.run_at), e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts,
     e.worker, e.expires_at, e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload,
     e.progress,

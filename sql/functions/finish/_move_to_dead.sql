@@ -37,18 +37,18 @@ begin
     returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
       select q.dead_letter_queue_id
       from queue q
-      where q.id = j.lane_id >> 16
+      where q.id = _queue_of(j.lane_id)
         and q.current
         and q.dead_letter_queue_id = any (boxes)
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
     ) as box, j.group_key is not null and exists (
-      select from queue q where q.id = j.lane_id >> 16 and q.current and q.dead_group = 'block'
+      select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
     ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
     )
-    select (r.box << 16) + 32768, clock, clock, q.version, case when q.grouped then 0 end,
+    select _lane_id(r.box), clock, clock, q.version, case when q.grouped then _turn_queued() end,
       case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
       jsonb_build_object(
         'schema', 'pgq_sql.dead-letter.v1',
@@ -75,7 +75,7 @@ begin
       retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
     )
     select
-      r.id, r.lane_id >> 16, (r.lane_id & 65535) - 32768, coalesce(r.resume_at, r.run_at),
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id), coalesce(r.resume_at, r.run_at),
       r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
       r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
       r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,

@@ -16,16 +16,16 @@ as $$
 begin
   return exists (
     select from job j
-    where (j.lane_id >> 16) = given_back.lane_id >> 16
+    where _queue_of(j.lane_id) = _queue_of(given_back.lane_id)
       and j.group_key = given_back.group_key
-      and j.turn = 1
+      and j.turn = _turn_holds_slot()
       and j.run_at > _now()
       and (coalesce(j.resume_at, j.run_at), j.id)
         < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
     offset 0
   ) or exists (
     select from dead_job d
-    where d.queue_id = given_back.lane_id >> 16 and d.group_key = given_back.group_key and d.blocks
+    where d.queue_id = _queue_of(given_back.lane_id) and d.group_key = given_back.group_key and d.blocks
     offset 0
   );
 end

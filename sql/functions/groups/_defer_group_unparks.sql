@@ -21,7 +21,7 @@ begin
     (
       select j.group_key
       from job j
-      where (j.lane_id >> 16) = target.id and j.group_key is not null and j.turn <> 1
+      where _queue_of(j.lane_id) = target.id and j.group_key is not null and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
@@ -29,7 +29,7 @@ begin
     select (
       select j.group_key
       from job j
-      where (j.lane_id >> 16) = target.id and j.group_key > l.key and j.turn <> 1
+      where _queue_of(j.lane_id) = target.id and j.group_key > l.key and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
@@ -40,7 +40,7 @@ begin
   from line l
   where exists (
       select from job j
-      where (j.lane_id >> 16) = target.id and j.group_key = l.key and j.turn = 3
+      where _queue_of(j.lane_id) = target.id and j.group_key = l.key and j.turn = _turn_parked_group()
       offset 0)
     and _free_slots(target, l.key) > 0
   limit n;

@@ -24,16 +24,16 @@ begin
   return target.group_limit - (
     select count(*)
     from job j
-    where (j.lane_id >> 16) = target.id
+    where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
-      and j.turn = 1
+      and j.turn = _turn_holds_slot()
       and j.run_at >= _queue_tail(target.id, clock)
   ) - (
     select count(*)
     from job j
-    where (j.lane_id >> 16) = target.id
+    where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
-      and j.turn = 2
+      and j.turn = _turn_unparked()
       and j.run_at <= clock
   );
 end

@@ -17,10 +17,9 @@ begin
   return exists (
     select
     from lane l
-    cross join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m
-    where l.id between _head_is_stalled.queue_id << 16 and (_head_is_stalled.queue_id << 16) + 65535
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(_head_is_stalled.queue_id)
+      and _last_lane(_head_is_stalled.queue_id)
       and exists (
         select from job j
         where j.id = m.head_id and j.group_key is not null and j.lease_until is null

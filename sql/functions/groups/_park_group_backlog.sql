@@ -40,12 +40,10 @@ begin
   for crowded, many in
     select g.key, g.ready >= 100
     from (
-      select r.group_key collate "C" as key, count(*) as ready, bool_or(r.turn <> 1) as new_ones
+      select r.group_key collate "C" as key, count(*) as ready, bool_or(r.turn <> _turn_holds_slot()) as new_ones
       from (select distinct l.id from lane l
-        where l.id between target.id << 16 and (target.id << 16) + 65535) lane
-      left join lateral (
-        select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-      ) m on m.head <= clock
+        where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+      left join _watermark(lane.id) m on m.head <= clock
       cross join lateral (
         select lane.id as lane_id, j.run_at, j.group_key, j.turn
         from job j
@@ -57,16 +55,16 @@ begin
         order by j.run_at, j.id
         limit n
       ) r
-      where r.turn < 3
+      where not _is_parked(r.turn)
       group by 1
       order by max(r.lane_id) desc, min(r.run_at)
     ) g
     where g.ready > target.group_limit
       or exists (
         select from job h
-        where (h.lane_id >> 16) = target.id
+        where _queue_of(h.lane_id) = target.id
           and h.group_key = g.key
-          and h.turn = 1
+          and h.turn = _turn_holds_slot()
           and h.run_at >= tail
           and (g.new_ones or h.lease_until is not null or h.run_at > clock)
         offset 0)
@@ -76,7 +74,7 @@ begin
         offset 0)
       or g.new_ones and exists (
         select from job w
-        where (w.lane_id >> 16) = target.id and w.group_key = g.key and w.turn = 3
+        where _queue_of(w.lane_id) = target.id and w.group_key = g.key and w.turn = _turn_parked_group()
         offset 0)
     limit 250
   loop
@@ -84,9 +82,9 @@ begin
     holders := array(
       select h.id
       from job h
-      where (h.lane_id >> 16) = target.id
+      where _queue_of(h.lane_id) = target.id
         and h.group_key = crowded
-        and h.turn = 1
+        and h.turn = _turn_holds_slot()
         and h.run_at >= tail);
     perform
     from dead_job d
@@ -110,7 +108,7 @@ begin
         from job x
         where x.id = any (holders)
           and (x.id = any (surplus)) is not true
-          and (x.turn = 1 or x.lease_until is not null)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
       if locked < cardinality(holders) - coalesce(cardinality(surplus), 0) then
@@ -122,13 +120,13 @@ begin
     end if;
     -- test point: park group jobs
     update job j
-    set turn = 3, resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
+    set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
     where j.id = any (array(
         select x.id
         from job x
-        where (x.lane_id >> 16) = target.id
+        where _queue_of(x.lane_id) = target.id
           and x.group_key = crowded
-          and x.turn = 0
+          and x.turn = _turn_queued()
           and coalesce(x.resume_at, x.run_at) >= tail
           and coalesce(x.resume_at, x.run_at) <= clock
           and x.run_at <= clock
@@ -139,9 +137,9 @@ begin
       ) || array(
         select x.id
         from job x
-        where (x.lane_id >> 16) = target.id
+        where _queue_of(x.lane_id) = target.id
           and x.group_key = crowded
-          and x.turn = 2
+          and x.turn = _turn_unparked()
           and x.run_at <= clock
           and x.lease_until is null
         for update skip locked
@@ -149,7 +147,7 @@ begin
         select x.id
         from job x
         where x.id = any (surplus)
-          and x.turn = 1
+          and x.turn = _turn_holds_slot()
           and x.run_at <= clock
           and x.lease_until is null
         for update skip locked

@@ -47,9 +47,9 @@ begin
     cross join lateral (
       select j.id
       from job j
-      where (j.lane_id >> 16) = g.queue_id
+      where _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
-        and j.turn = 3
+        and j.turn = _turn_parked_group()
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
       limit g.places
@@ -62,18 +62,18 @@ begin
     from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
     where g.places > (
         select count(*) from job j
-        where j.id = any (ids) and j.group_key = g.group_key and (j.lane_id >> 16) = g.queue_id)
+        where j.id = any (ids) and j.group_key = g.group_key and _queue_of(j.lane_id) = g.queue_id)
       and exists (
         select from job j
-        where (j.lane_id >> 16) = g.queue_id
+        where _queue_of(j.lane_id) = g.queue_id
           and j.group_key = g.group_key
-          and j.turn = 3
+          and j.turn = _turn_parked_group()
           and j.id <> all (ids)
         offset 0);
   end if;
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
-    update job j set run_at = stamp, turn = 2, awaited = true
+    update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
   end if;

@@ -42,12 +42,10 @@ begin
       coalesce(m.tail_id, 0) as tail_id
     from (
       select distinct i.id from lane i
-      where i.id between _advance_watermarks.queue_id << 16 and (_advance_watermarks.queue_id << 16) + 65535
+      where i.id between _first_lane(_advance_watermarks.queue_id)
+        and _last_lane(_advance_watermarks.queue_id)
     ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.made_at, k.sweep_at, k.busy
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock + interval '1 second'
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
     left join lateral (
       select j.lease_until is not null
         or j.expires_at <= clock

@@ -14,10 +14,8 @@ begin
   return (
     select min(coalesce(m.tail, '-infinity'))
     from lane l
-    left join lateral (
-      select k.head, k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock + interval '1 second'
-    where l.id between _queue_tail.queue_id << 16 and (_queue_tail.queue_id << 16) + 65535
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    where l.id between _first_lane(_queue_tail.queue_id) and _last_lane(_queue_tail.queue_id)
   );
 end
 $$;

@@ -6,7 +6,12 @@
 -- Notes:  The head stops at the first job that is free, and claims go past it while an open
 --         transaction holds that row: one that claims, suspends, cancels or replaces it. What they
 --         have claimed lies right behind it, before the jobs that nobody has touched.
-create or replace function _expired_leases_past_head(lane_id bigint, head timestamptz, head_id bigint, n integer)
+create or replace function _expired_leases_past_head(
+  lane_id bigint,
+  head timestamptz,
+  head_id bigint,
+  n integer
+)
 returns bigint[]
 language plpgsql
 stable

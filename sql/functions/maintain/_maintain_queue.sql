@@ -52,11 +52,9 @@ begin
   if (floor(before) <> floor(until) or _expiry_cursor(1) < until - 5 or exists (
       select
       from lane l
-      cross join lateral (
-        select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-        from mark k where k.lane_id = l.id order by k.seq desc limit 1
-      ) m
-      where l.id between _maintain_queue.queue_id << 16 and (_maintain_queue.queue_id << 16) + 65535
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(_maintain_queue.queue_id)
+        and _last_lane(_maintain_queue.queue_id)
         and (m.tail, m.tail_id) < (m.head, m.head_id)
         and not m.sweep_at between clock and clock + interval '1 hour'))
     and pg_try_advisory_xact_lock(

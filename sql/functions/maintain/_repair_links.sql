@@ -71,7 +71,7 @@ begin
   )
   select
     array_agg(w.id) filter (where j.id is null and d.id is null),
-    array_agg(j.waits_for) filter (where j.turn = 4 and o.id is null)
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null)
   into gone, awaited
   from (select x.id from waiting x where x.id is not null limit n) w
   left join lateral (

@@ -19,8 +19,8 @@ begin
   from (
     select j.id
     from job j
-    where j.lane_id between _sweep_dropped_queue.queue_id << 16
-        and (_sweep_dropped_queue.queue_id << 16) + 65535
+    where j.lane_id between _first_lane(_sweep_dropped_queue.queue_id)
+        and _last_lane(_sweep_dropped_queue.queue_id)
       and j.lane_id > 0
     limit n
     for update skip locked

@@ -47,12 +47,9 @@ begin
   from (
     select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
       as created_at
-    from queue v where v.id = _sweep_lane.lane_id >> 16
+    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
   ) q
-  left join lateral (
-    select k.head, k.head_id, k.tail, k.tail_id, k.busy
-    from mark k where k.lane_id = _sweep_lane.lane_id order by k.seq desc limit 1
-  ) m on m.head <= clock + interval '1 second';
+  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
   settled := _producer_horizon(lane_id, last.tail);
   if whole then
     last.tail := '-infinity';
@@ -104,8 +101,9 @@ begin
     update job j
     set run_at = _now(), lease_until = null, worker = null,
       turn = case when j.turn is null then null
-        when j.turn = 1 or j.lease_until is not null then 1 else 2 end,
-      resume_at = case when j.group_key is not null or j.turn <> 1 and j.lease_until is null
+        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+        else _turn_unparked() end,
+      resume_at = case when j.group_key is not null or j.turn <> _turn_holds_slot() and j.lease_until is null
         then coalesce(j.resume_at, j.run_at) end,
       awaited = j.awaited or j.turn is not null,
       last_error = case when j.lease_until is null then j.last_error else 'lease expired' end

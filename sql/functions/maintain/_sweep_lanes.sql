@@ -32,12 +32,9 @@ begin
     select l.id
     from (
       select distinct i.id from lane i
-      where i.id between _sweep_lanes.queue_id << 16 and (_sweep_lanes.queue_id << 16) + 65535
+      where i.id between _first_lane(_sweep_lanes.queue_id) and _last_lane(_sweep_lanes.queue_id)
     ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on true
+    left join _watermark(l.id) m on true
     where whole
       or ((m.tail, m.tail_id) < (m.head, m.head_id)
         and not m.sweep_at between clock and clock + interval '1 hour')

@@ -57,7 +57,7 @@ begin
 
   if whole and target.current and exists (
     select from lane l
-    where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered)
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
   then
     perform _defer_group_unparks(target, n);
   end if;

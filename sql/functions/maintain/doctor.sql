@@ -46,13 +46,11 @@ begin
 
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
-    format('priority %s, since %s, pids %s', (l.id & 65535) - 32768, m.tail, p.pids),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
     'A transaction that enqueued is still open: its jobs come late, and sweeps have more to walk.'
   from (select distinct i.id from lane i) l
-  join queue q on q.id = l.id >> 16 and q.current
-  cross join lateral (
-    select k.head, k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-  ) m
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
   left join lateral (
     select j.id from job j
     where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
@@ -82,9 +80,7 @@ begin
     from (
       select j.lease_until
       from lane l
-      left join lateral (
-        select k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-      ) m on true
+      left join _watermark(l.id) m on true
       cross join lateral (
         select r.lease_until from job r
         where r.lane_id = l.id
@@ -93,7 +89,7 @@ begin
         order by r.run_at, r.id
         limit 1000
       ) j
-      where l.id between q.id << 16 and (q.id << 16) + 65535
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
     ) y
     where y.lease_until < clock - interval '1 minute'
   ) x

@@ -41,7 +41,7 @@ begin
     -- A dropped queue is visited only for what is left of it.
     continue when not known and not exists (
         select from job j
-        where j.lane_id between target_id << 16 and (target_id << 16) + 65535
+        where j.lane_id between _first_lane(target_id) and _last_lane(target_id)
           and j.lane_id > 0)
       and not exists (select from dead_job d where d.queue_id = target_id)
       and not exists (select from dedup d where d.queue_id = target_id);

@@ -48,7 +48,7 @@ begin
       attempt = j.attempt - 1,
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then 1 end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null
     where j.id = any (batch.ids)
       and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]

@@ -79,7 +79,7 @@ begin
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then 1 end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null,
       last_error = coalesce(
         left(errors[batch.places[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
