@@ -22,41 +22,35 @@ comment on function _array_bounds is 'Dimensions of an array, ''[1:]'' for an em
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _array_select(elements anyarray, places bigint[])
+create or replace function _array_select(elements anyarray, indexes bigint[])
 returns anyarray
 language plpgsql
 immutable
 set search_path from current
 as $$
 begin
-  if num_nulls(elements, places) > 0 then
+  if num_nulls(elements, indexes) > 0 then
     return elements;
   end if;
   return array(
-    select elements[p.place] from unnest(places) with ordinality p (place, n) order by p.n);
+    select elements[p.idx] from unnest(indexes) with ordinality p (idx, n) order by p.n);
 end
 $$;
 
 comment on function _array_select is 'Elements of an array at some places. Private.';
 
--- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
+-- _queue_of: returns the id of the queue that a lane belongs to.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _cleanup_item(
-  job_id bigint,
-  lane_id bigint,
-  dedup_key text,
-  group_key text,
-  awaited boolean
-)
-returns loose_end
+-- Notes:  The expression must match the first column of the indexes job_line and job_place.
+create or replace function _queue_of(lane_id bigint)
+returns bigint
 language sql
 immutable
-return case when dedup_key is not null or awaited
-  then row(job_id, lane_id >> 16, dedup_key, group_key, awaited)::loose_end end;
+return lane_id >> 16;
 
-comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';
+comment on function _queue_of is 'Returns the id of the queue that a lane belongs to. Private.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -209,7 +203,7 @@ begin
   end if;
   select case
     when j.lease_until is not null then 'running'
-    when j.turn > 2 then 'waiting'
+    when _is_parked(j.turn) then 'waiting'
     when j.run_at = 'infinity' then 'suspended'
     when j.run_at > _now() then 'scheduled'
     else 'ready' end
@@ -333,19 +327,6 @@ immutable
 return ((lane_id & 65535) - 32768)::integer;
 
 comment on function _priority_of is 'Returns the priority of a lane. Private.';
-
--- _queue_of: returns the id of the queue that a lane belongs to.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The expression must match the first column of the indexes job_line and job_place.
-create or replace function _queue_of(lane_id bigint)
-returns bigint
-language sql
-immutable
-return lane_id >> 16;
-
-comment on function _queue_of is 'Returns the id of the queue that a lane belongs to. Private.';
 
 -- _require_read_committed: refuses a transaction whose snapshot may be older than what it changes.
 -- what: which call it is, for the message.
@@ -495,6 +476,25 @@ stable
 return xmin = pg_current_xact_id()::xid;
 
 comment on function _written_by_this_xact is 'Whether this transaction has written a row. Private.';
+
+-- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cleanup_item(
+  job_id bigint,
+  lane_id bigint,
+  dedup_key text,
+  group_key text,
+  awaited boolean
+)
+returns loose_end
+language sql
+immutable
+return case when dedup_key is not null or awaited
+  then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
+
+comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';
 
 -- _fixed_interval_or_inf: as _fixed_interval, for a duration that may be infinite.
 --
@@ -1427,6 +1427,72 @@ $$;
 
 comment on function _add_lane is 'Lists a lane, unless it is. Private.';
 
+-- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
+--
+-- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  last is the watermark that the sweep used, and clock its start time. The tail advances to
+--         the oldest live job, but not past the head or the horizon (_producer_horizon).
+--         The next sweep is due at once if this one is unfinished. Otherwise it is due after one
+--         second or 20 times this sweep's duration, whichever is longer. Sweeps slow down while a
+--         producer stays open, or while a long job runs under a held snapshot.
+create or replace function _advance_tail(
+  lane_id bigint,
+  last mark,
+  horizon timestamptz,
+  clock timestamptz,
+  unfinished boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  oldest timestamptz;
+  oldest_id bigint;
+begin
+  select j.run_at, j.id into oldest, oldest_id
+  from job j
+  where j.lane_id = _advance_tail.lane_id
+    and j.lane_id > 0
+    and (j.run_at, j.id) >= (last.tail, last.tail_id)
+    and (j.run_at, j.id) < (last.head, last.head_id)
+  order by j.run_at, j.id
+  limit 1;
+  if not found then
+    oldest := last.head;
+    oldest_id := last.head_id;
+  end if;
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  values (
+    lane_id, last.head, last.head_id, least(oldest, horizon),
+    case when oldest <= horizon then oldest_id else 0 end, clock,
+    case when unfinished then '-infinity'
+      else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
+    coalesce(last.busy, false)
+  );
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid
+    from mark m
+    where m.lane_id = _advance_tail.lane_id
+      and m.made_at < clock - interval '10 seconds'
+    order by m.seq
+    limit 1000
+    for update skip locked
+  ));
+end
+$$;
+
+comment on function _advance_tail is
+  'Appends the watermark that ends a lane sweep, and prunes old watermarks. Private.';
+
 -- _advance_watermarks: appends new marks for those lanes of a queue where claims have passed jobs.
 --
 -- Locks:  as _producer_horizon; no row.
@@ -1458,7 +1524,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   lane record;
-  settled timestamptz;
+  horizon timestamptz;
   first_ready record;
 begin
   for lane in
@@ -1471,12 +1537,10 @@ begin
       coalesce(m.tail_id, 0) as tail_id
     from (
       select distinct i.id from lane i
-      where i.id between _advance_watermarks.queue_id << 16 and (_advance_watermarks.queue_id << 16) + 65535
+      where i.id between _first_lane(_advance_watermarks.queue_id)
+        and _last_lane(_advance_watermarks.queue_id)
     ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.made_at, k.sweep_at, k.busy
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock + interval '1 second'
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
     left join lateral (
       select j.lease_until is not null
         or j.expires_at <= clock
@@ -1492,13 +1556,13 @@ begin
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
       and (first_job.passed or m.busy)
   loop
-    settled := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
     select j.run_at, j.id into first_ready
     from job j
     where j.lane_id = lane.id
       and j.lane_id > 0
       and (j.run_at, j.id) >= (lane.head, lane.head_id)
-      and j.run_at < settled
+      and j.run_at < horizon
       and j.lease_until is null
       and (j.expires_at is null or j.expires_at > clock)
     order by j.run_at, j.id
@@ -1506,7 +1570,7 @@ begin
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (
-      lane.id, coalesce(first_ready.run_at, settled), coalesce(first_ready.id, 0), lane.tail,
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
       lane.tail_id, clock,
       coalesce(lane.sweep_at, clock), lane.passed
     );
@@ -1564,19 +1628,19 @@ set search_path from current
 as $$
 declare
   lane_key constant bigint := _lane_lock_key(lane_id);
-  over constant timestamptz := _time_bucket(_now());
-  slot timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
+  current_bucket constant timestamptz := _time_bucket(_now());
+  bucket timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
 begin
   if pg_try_advisory_lock(lane_key) and pg_advisory_unlock(lane_key) then
-    return greatest(since, over);
+    return greatest(since, current_bucket);
   end if;
   for i in 1..6000 loop
-    exit when slot >= over;
-    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, slot))
-      and pg_advisory_unlock(_bucket_lock_key(lane_id, slot)));
-    slot := slot + interval '100 ms';
+    exit when bucket >= current_bucket;
+    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, bucket))
+      and pg_advisory_unlock(_bucket_lock_key(lane_id, bucket)));
+    bucket := bucket + interval '100 ms';
   end loop;
-  return greatest(since, slot);
+  return greatest(since, bucket);
 end
 $$;
 
@@ -1599,10 +1663,8 @@ begin
   return (
     select min(coalesce(m.tail, '-infinity'))
     from lane l
-    left join lateral (
-      select k.head, k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock + interval '1 second'
-    where l.id between _queue_tail.queue_id << 16 and (_queue_tail.queue_id << 16) + 65535
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    where l.id between _first_lane(_queue_tail.queue_id) and _last_lane(_queue_tail.queue_id)
   );
 end
 $$;
@@ -1665,7 +1727,7 @@ declare
   lane_key constant bigint := _lane_lock_key(lane_id);
   known constant text := current_setting(_setting_name('lanes'), true);
   clock timestamptz := _now();
-  slot timestamptz;
+  bucket timestamptz;
 begin
   if known like '%,' || lane_key || ',%' then
     return clock;
@@ -1674,14 +1736,14 @@ begin
     perform _handle_failover();
   end if;
   loop
-    slot := _time_bucket(clock);
+    bucket := _time_bucket(clock);
     -- test point: producer lock
     perform
       pg_advisory_xact_lock_shared(lane_key),
-      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),
+      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, bucket)),
       set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
     clock := _now();
-    exit when _time_bucket(clock) = slot;
+    exit when _time_bucket(clock) = bucket;
   end loop;
   return clock;
 end
@@ -1779,7 +1841,9 @@ begin
       return;
     end if;
   end loop;
-  if exists (select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify) then
+  if exists (
+    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
+  then
     perform pg_notify(_channel(queue_id), '');
   end if;
 end
@@ -1831,7 +1895,8 @@ create or replace function _no_idle_consumer(queue_id bigint)
 returns boolean
 language sql
 volatile
-return pg_try_advisory_lock(_idle_lock_key(queue_id)) and pg_advisory_unlock(_idle_lock_key(queue_id));
+return pg_try_advisory_lock(_idle_lock_key(queue_id))
+  and pg_advisory_unlock(_idle_lock_key(queue_id));
 
 comment on function _no_idle_consumer is 'Whether certainly no consumer of the queue is idle. Private.';
 
@@ -2269,12 +2334,84 @@ $$;
 comment on function _utc_offset_change is
   'Instant in a span at which a time zone changes its offset. Private.';
 
+-- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
+--         than slots, or has a slot holder, a blocking dead job or parked jobs. `large` means that
+--         at least 100 of the jobs belong to it.
+create or replace function _backlogged_groups(
+  target queue,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (group_key text, large boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select g.key, g.ready >= 100
+  from (
+    select r.group_key collate "C" as key, count(*) as ready,
+      bool_or(r.turn <> _turn_holds_slot()) as needs_slot
+    from (select distinct l.id from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select lane.id as lane_id, j.run_at, j.group_key, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit n
+    ) r
+    where not _is_parked(r.turn)
+    group by 1
+    order by max(r.lane_id) desc, min(r.run_at)
+  ) g
+  where g.ready > target.group_limit
+    or exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = g.key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      offset 0)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = g.key and d.blocks
+      offset 0)
+    or g.needs_slot and exists (
+      select from job w
+      where _queue_of(w.lane_id) = target.id
+        and w.group_key = g.key
+        and w.turn = _turn_parked_group()
+      offset 0)
+  limit 250;
+end
+$$;
+
+comment on function _backlogged_groups is
+  'Returns up to 250 groups whose due jobs may be unable to run, in claim order. Private.';
+
 -- _blocked_in_group: whether a job that was given back has to wait for one before it in its group, which is
 -- not due yet, or for a dead one.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _blocked_in_group(given_back job)
+create or replace function _blocked_in_group(holder job)
 returns boolean
 language plpgsql
 stable
@@ -2287,16 +2424,16 @@ as $$
 begin
   return exists (
     select from job j
-    where (j.lane_id >> 16) = given_back.lane_id >> 16
-      and j.group_key = given_back.group_key
-      and j.turn = 1
+    where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
+      and j.group_key = holder.group_key
+      and j.turn = _turn_holds_slot()
       and j.run_at > _now()
       and (coalesce(j.resume_at, j.run_at), j.id)
-        < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
+        < (coalesce(holder.resume_at, holder.run_at), holder.id)
     offset 0
   ) or exists (
     select from dead_job d
-    where d.queue_id = given_back.lane_id >> 16 and d.group_key = given_back.group_key and d.blocks
+    where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks
     offset 0
   );
 end
@@ -2324,11 +2461,13 @@ set jit = off
 as $$
 begin
   insert into passed_over (queue_id, group_key)
-  with recursive line (key) as (
+  with recursive group_keys (key) as (
     (
       select j.group_key
       from job j
-      where (j.lane_id >> 16) = target.id and j.group_key is not null and j.turn <> 1
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
@@ -2336,18 +2475,22 @@ begin
     select (
       select j.group_key
       from job j
-      where (j.lane_id >> 16) = target.id and j.group_key > l.key and j.turn <> 1
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
-    from line l
+    from group_keys l
     where l.key is not null
   )
   select target.id, l.key
-  from line l
+  from group_keys l
   where exists (
       select from job j
-      where (j.lane_id >> 16) = target.id and j.group_key = l.key and j.turn = 3
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = l.key
+        and j.turn = _turn_parked_group()
       offset 0)
     and _free_slots(target, l.key) > 0
   limit n;
@@ -2362,7 +2505,7 @@ comment on function _defer_group_unparks is
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _excess_slot_holders(holders bigint[], places integer)
+create or replace function _excess_slot_holders(holders bigint[], slots integer)
 returns bigint[]
 language plpgsql
 stable
@@ -2374,14 +2517,14 @@ begin
     select x.id
     from (
       select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as place,
+        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as idx,
         count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as run_from_here
+          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as running_from_here
       from job j
       where j.id = any (holders)
     ) x
-    where x.place > places and x.run_from_here = 0
-    order by x.place
+    where x.idx > slots and x.running_from_here = 0
+    order by x.idx
   );
 end
 $$;
@@ -2414,16 +2557,16 @@ begin
   return target.group_limit - (
     select count(*)
     from job j
-    where (j.lane_id >> 16) = target.id
+    where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
-      and j.turn = 1
+      and j.turn = _turn_holds_slot()
       and j.run_at >= _queue_tail(target.id, clock)
   ) - (
     select count(*)
     from job j
-    where (j.lane_id >> 16) = target.id
+    where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
-      and j.turn = 2
+      and j.turn = _turn_unparked()
       and j.run_at <= clock
   );
 end
@@ -2464,10 +2607,9 @@ begin
   return exists (
     select
     from lane l
-    cross join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m
-    where l.id between _head_is_stalled.queue_id << 16 and (_head_is_stalled.queue_id << 16) + 65535
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(_head_is_stalled.queue_id)
+      and _last_lane(_head_is_stalled.queue_id)
       and exists (
         select from job j
         where j.id = m.head_id and j.group_key is not null and j.lease_until is null
@@ -2514,78 +2656,38 @@ declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
   changed boolean := false;
-  crowded text;
-  many boolean;
+  backlog_key text;
+  large boolean;
   blocked boolean;
   holders bigint[];
-  surplus bigint[];
+  excess bigint[];
   locked bigint;
-  unsure integer := 0;
+  contended integer := 0;
   free loose_end[] := array[]::loose_end[];
 begin
-  for crowded, many in
-    select g.key, g.ready >= 100
-    from (
-      select r.group_key collate "C" as key, count(*) as ready, bool_or(r.turn <> 1) as new_ones
-      from (select distinct l.id from lane l
-        where l.id between target.id << 16 and (target.id << 16) + 65535) lane
-      left join lateral (
-        select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-      ) m on m.head <= clock
-      cross join lateral (
-        select lane.id as lane_id, j.run_at, j.group_key, j.turn
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-        order by j.run_at, j.id
-        limit n
-      ) r
-      where r.turn < 3
-      group by 1
-      order by max(r.lane_id) desc, min(r.run_at)
-    ) g
-    where g.ready > target.group_limit
-      or exists (
-        select from job h
-        where (h.lane_id >> 16) = target.id
-          and h.group_key = g.key
-          and h.turn = 1
-          and h.run_at >= tail
-          and (g.new_ones or h.lease_until is not null or h.run_at > clock)
-        offset 0)
-      or exists (
-        select from dead_job d
-        where d.queue_id = target.id and d.group_key = g.key and d.blocks
-        offset 0)
-      or g.new_ones and exists (
-        select from job w
-        where (w.lane_id >> 16) = target.id and w.group_key = g.key and w.turn = 3
-        offset 0)
-    limit 250
+  for backlog_key, large in
+    select * from _backlogged_groups(target, n, tail, clock)
   loop
-    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, crowded));
+    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
     holders := array(
       select h.id
       from job h
-      where (h.lane_id >> 16) = target.id
-        and h.group_key = crowded
-        and h.turn = 1
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = backlog_key
+        and h.turn = _turn_holds_slot()
         and h.run_at >= tail);
     perform
     from dead_job d
-    where d.queue_id = target.id and d.group_key = crowded and d.blocks
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
     blocked := found;
-    surplus := case when blocked then holders
-      when cardinality(holders) > target.group_limit then _excess_slot_holders(holders, target.group_limit) end;
+    excess := case when blocked then holders
+      when cardinality(holders) > target.group_limit
+        then _excess_slot_holders(holders, target.group_limit) end;
     if not blocked then
       if cardinality(holders) < target.group_limit then
-        free := free || array(
-          select row(0, target.id, null, crowded, true)::loose_end
-          from generate_series(cardinality(holders) + 1, target.group_limit));
+        free := free || array_fill(
+          _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
         continue;
       end if;
       -- test point: flag slot holders
@@ -2595,52 +2697,20 @@ begin
         select x.id
         from job x
         where x.id = any (holders)
-          and (x.id = any (surplus)) is not true
-          and (x.turn = 1 or x.lease_until is not null)
+          and (x.id = any (excess)) is not true
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
-      if locked < cardinality(holders) - coalesce(cardinality(surplus), 0) then
+      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
         -- Many would hide other groups from claims. Somebody looks at this one in a second.
-        unsure := unsure + 1;
-        continue when not many and unsure < 100;
-        insert into passed_over (queue_id, group_key) values (target.id, crowded);
+        contended := contended + 1;
+        continue when not large and contended < 100;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
     end if;
-    -- test point: park group jobs
-    update job j
-    set turn = 3, resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
-    where j.id = any (array(
-        select x.id
-        from job x
-        where (x.lane_id >> 16) = target.id
-          and x.group_key = crowded
-          and x.turn = 0
-          and coalesce(x.resume_at, x.run_at) >= tail
-          and coalesce(x.resume_at, x.run_at) <= clock
-          and x.run_at <= clock
-          and x.lease_until is null
-        order by coalesce(x.resume_at, x.run_at), x.id
-        limit n
-        for update skip locked
-      ) || array(
-        select x.id
-        from job x
-        where (x.lane_id >> 16) = target.id
-          and x.group_key = crowded
-          and x.turn = 2
-          and x.run_at <= clock
-          and x.lease_until is null
-        for update skip locked
-      ) || array(
-        select x.id
-        from job x
-        where x.id = any (surplus)
-          and x.turn = 1
-          and x.run_at <= clock
-          and x.lease_until is null
-        for update skip locked
-      ));
-    changed := changed or found;
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+    end if;
   end loop;
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
@@ -2652,6 +2722,84 @@ $$;
 comment on function _park_group_backlog is
   'Lets due jobs of groups without a free place wait for those that have them; answers whether it '
   'changed anything. Private.';
+
+-- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
+--
+-- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
+-- Raises: nothing.
+-- Notes:  Parks up to n queued jobs, all unparked ones, and the slot holders in excess. The caller
+--         must ensure that something will unpark them (_park_group_backlog).
+create or replace function _park_group_jobs(
+  target queue,
+  key text,
+  excess bigint[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- test point: park group jobs
+  update job j
+  set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
+  where j.id = any (array(
+      select x.id
+      from job x
+      where _queue_of(x.lane_id) = target.id
+        and x.group_key = key
+        and x.turn = _turn_queued()
+        and coalesce(x.resume_at, x.run_at) >= tail
+        and coalesce(x.resume_at, x.run_at) <= clock
+        and x.run_at <= clock
+        and x.lease_until is null
+      order by coalesce(x.resume_at, x.run_at), x.id
+      limit n
+      for update skip locked
+    ) || array(
+      select x.id
+      from job x
+      where _queue_of(x.lane_id) = target.id
+        and x.group_key = key
+        and x.turn = _turn_unparked()
+        and x.run_at <= clock
+        and x.lease_until is null
+      for update skip locked
+    ) || array(
+      select x.id
+      from job x
+      where x.id = any (excess)
+        and x.turn = _turn_holds_slot()
+        and x.run_at <= clock
+        and x.lease_until is null
+      for update skip locked
+    ));
+  return found;
+end
+$$;
+
+comment on function _park_group_jobs is
+  'Parks the due jobs of one group and returns whether there were any. Private.';
+
+-- _slot_item: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _slot_item(queue_id bigint, group_key text)
+returns loose_end
+language sql
+immutable
+return row(0, queue_id, null, group_key, true)::loose_end;
+
+comment on function _slot_item is
+  'Returns a cleanup item for one free slot of a group, for _unpark_group_jobs. Private.';
 
 -- _unpark_group_jobs: gives jobs back to claims that waited for a place in a group which others had that
 -- have been removed: the next ones of their groups.
@@ -2667,7 +2815,7 @@ comment on function _park_group_backlog is
 --         be all there is, its group is written down for the next claims (_retry_unparks).
 --         Expired ones are passed over for good: a sweep buries them.
 --         As many go as have ended, or as there are free places: the limit may have been raised.
-create or replace function _unpark_group_jobs(ends loose_end[])
+create or replace function _unpark_group_jobs(items loose_end[])
 returns bigint
 language plpgsql
 volatile
@@ -2681,54 +2829,54 @@ declare
   clock constant timestamptz := _now();
   queue_ids bigint[];
   keys text[];
-  places bigint[];
+  slots bigint[];
   ids bigint[];
   stamp timestamptz;
 begin
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case when q.group_limit = 1 then g.ended
       else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, places
+  into queue_ids, keys, slots
   from (
     select e.queue_id, e.group_key, count(*) as ended
-    from unnest(ends) e
+    from unnest(items) e
     where e.awaited and e.group_key is not null
     group by e.queue_id, e.group_key
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
     cross join lateral (
       select j.id
       from job j
-      where (j.lane_id >> 16) = g.queue_id
+      where _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
-        and j.turn = 3
+        and j.turn = _turn_parked_group()
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
-      limit g.places
+      limit g.slots
       for no key update skip locked
     ) x
   );
-  if cardinality(ids) < (select sum(p) from unnest(places) p) then
+  if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
-    where g.places > (
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
+    where g.slots > (
         select count(*) from job j
-        where j.id = any (ids) and j.group_key = g.group_key and (j.lane_id >> 16) = g.queue_id)
+        where j.id = any (ids) and j.group_key = g.group_key and _queue_of(j.lane_id) = g.queue_id)
       and exists (
         select from job j
-        where (j.lane_id >> 16) = g.queue_id
+        where _queue_of(j.lane_id) = g.queue_id
           and j.group_key = g.group_key
-          and j.turn = 3
+          and j.turn = _turn_parked_group()
           and j.id <> all (ids)
         offset 0);
   end if;
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
-    update job j set run_at = stamp, turn = 2, awaited = true
+    update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
   end if;
@@ -3287,23 +3435,24 @@ begin
   end loop;
   update job j
   set linked = true,
-    turn = case when j.run_at < 'infinity' then 4 else 0 end,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
     waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
     resume_at = coalesce(j.resume_at, j.run_at),
     run_at = 'infinity'
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
-    case when u.id = ids[1] and not o.ours and _defer_link_flag(o.id) then true end
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
-        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as ours
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
     from unnest(others) a (id)
     offset 0
   ) o
   cross join unnest(ids) u (id);
   perform _flag_linked(array(
-    select j.id from job j where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+    select j.id from job j
+    where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
 end
 $$;
 
@@ -3331,8 +3480,9 @@ declare
   parent record;
 begin
   loop
-    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
-      j.linked and j.turn is not null and j.children is null as marked
+    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id,
+      _written_by_this_xact(j.xmin) as own_row,
+      j.turn is not null and _needs_evaluation(j.linked, j.children) as flagged
     into parent
     from job j where j.id = _attach_children.parent_id
     for key share;
@@ -3350,9 +3500,9 @@ begin
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select parent.id, u.id, true,
-    case when u.id = ids[1] and not parent.ours and _defer_link_flag(parent.id) then true end
+    case when u.id = ids[1] and not parent.own_row and _defer_link_flag(parent.id) then true end
   from unnest(ids) u (id);
-  if parent.ours and parent.marked is not true then
+  if parent.own_row and parent.flagged is not true then
     perform _flag_linked(array[parent.id]);
   end if;
 end
@@ -3437,46 +3587,6 @@ $$;
 
 comment on function _failed_dependency is 'A lost job that keeps another one from running. Private.';
 
--- _finish_links: tells those that wait for finished jobs how these have ended. Answers the jobs, but for
--- acked ones that have unfinished children: they go on.
---
--- Locks:  as _requeue_parents, _delete_links and _record_link_outcome.
--- Raises: nothing.
--- Notes:  results as in _finish_jobs. Most children have none themselves, and wait for nobody.
-create or replace function _finish_links(ended job[], outcome text, ids bigint[], results jsonb[])
-returns job[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  unmarked constant bigint[] := _pending_link_flags();
-  waited constant bigint[] := array(
-    select e.id from unnest(ended) e where e.linked or e.id = any (unmarked));
-  gone bigint[];
-  said jsonb[];
-begin
-  if cardinality(waited) > 0 then
-    if outcome = 'acked' then
-      ended := _requeue_parents(ended);
-    end if;
-    perform _delete_links(array(select e.id from unnest(ended) e intersect select unnest(waited)));
-  end if;
-  select array_agg(e.id order by e.id), array_agg(results[width_bucket(e.id, ids)] order by e.id)
-  into gone, said
-  from unnest(ended) e;
-  perform _record_link_outcome(gone, outcome, said);
-  return ended;
-end
-$$;
-
-comment on function _finish_links is
-  'Tells who waits for finished jobs; answers those that have ended. Private.';
-
 -- _flag_linked: marks jobs that have been linked to others, so that whoever ends them sees it, and
 -- claims look more closely at those that now have to wait.
 --
@@ -3508,8 +3618,8 @@ declare
 begin
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, 0)
-      else j.turn end,
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+      then coalesce(j.turn, _turn_queued()) else j.turn end,
     children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
       else coalesce(j.children, 0) end
   where j.id = any (alive)
@@ -3654,7 +3764,7 @@ as $$
 declare
   waiting bigint[];
   others bigint[];
-  ends loose_end[];
+  items loose_end[];
 begin
   select array_agg(j.id), array_agg(o.id) into waiting, others
   from (
@@ -3662,7 +3772,7 @@ begin
     from job x
     where x.id = any (ids)
       and x.linked
-      and x.turn < 3
+      and not _is_parked(x.turn)
       and x.lease_until is null
       and x.run_at < 'infinity'
     order by x.id
@@ -3690,16 +3800,16 @@ begin
   -- test point: park dependents
   with held as (
     update job j
-    set turn = 4,
+    set turn = _turn_parked_dependency(),
       waits_for = others[array_position(waiting, j.id)],
       resume_at = coalesce(j.resume_at, j.run_at),
       run_at = 'infinity'
     where j.id = any (waiting)
-    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as loose
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(h.loose) filter (where (h.loose).job_id > 0) into ends from held h;
-  if ends is not null then
-    perform _unpark_group_jobs(ends);
+  select array_agg(h.item) filter (where (h.item).job_id > 0) into items from held h;
+  if items is not null then
+    perform _unpark_group_jobs(items);
   end if;
 end
 $$;
@@ -3747,22 +3857,24 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  concerned bigint;
+  affected bigint;
 begin
-  with noted as (
+  with recorded as (
     update link l
     set outcome = _record_link_outcome.outcome,
       result = results[width_bucket(l.on_id, ids)],
       error = left(errors[width_bucket(l.on_id, ids)], 8192)
-    where l.on_id = any (ids) and l.on_id > 0 and (l.child or _record_link_outcome.outcome <> 'acked')
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      and (l.child or _record_link_outcome.outcome <> 'acked')
     returning l.job_id
-  ), concerns as (
-    select n.job_id from noted n
+  ), dependents as (
+    select n.job_id from recorded n
     union
     select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
   )
-  select count(*) into concerned
-  from concerns w
+  select count(*) into affected
+  from dependents w
   cross join lateral (
     select from job j
     where j.id = w.job_id
@@ -3770,7 +3882,7 @@ begin
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
   ) j;
-  if concerned > 0 then
+  if affected > 0 then
     perform _unpark_dependents(ids);
   end if;
   if _record_link_outcome.outcome <> 'acked'
@@ -3778,8 +3890,8 @@ begin
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
-    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.place], 8192)
-    from unnest(ids) with ordinality u (id, place)
+    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
     on conflict do nothing;
   end if;
 end
@@ -3812,32 +3924,33 @@ declare
     where l.job_id = any (array(select a.id from unnest(acked) a))
       and l.child
       and l.outcome is null);
-  one job;
+  acked_job job;
   ended job[] := array[]::job[];
-  ends loose_end[] := array[]::loose_end[];
+  items loose_end[] := array[]::loose_end[];
 begin
   if cardinality(parents) = 0 then
     return acked;
   end if;
-  foreach one in array acked loop
-    if one.id <> all (parents) then
-      ended := ended || one;
+  foreach acked_job in array acked loop
+    if acked_job.id <> all (parents) then
+      ended := ended || acked_job;
       continue;
     end if;
-    ends := ends || _cleanup_item(one.id, one.lane_id, null, one.group_key, one.awaited);
-    one.resume_at := coalesce(one.resume_at, one.run_at);
-    one.run_at := _register_producer(one.lane_id);
-    one.turn := 2;
-    one.linked := true;
-    one.children := null;
-    one.awaited := null;
-    one.lease_until := null;
-    one.worker := null;
-    one.last_error := null;
-    one.attempt := 0;
-    insert into job overriding system value values (one.*);
+    items := items || _cleanup_item(
+      acked_job.id, acked_job.lane_id, null, acked_job.group_key, acked_job.awaited);
+    acked_job.resume_at := coalesce(acked_job.resume_at, acked_job.run_at);
+    acked_job.run_at := _register_producer(acked_job.lane_id);
+    acked_job.turn := _turn_unparked();
+    acked_job.linked := true;
+    acked_job.children := null;
+    acked_job.awaited := null;
+    acked_job.lease_until := null;
+    acked_job.worker := null;
+    acked_job.last_error := null;
+    acked_job.attempt := 0;
+    insert into job overriding system value values (acked_job.*);
   end loop;
-  perform _unpark_group_jobs(ends);
+  perform _unpark_group_jobs(items);
   perform _park_dependents(parents);
   return ended;
 end
@@ -3968,7 +4081,7 @@ begin
     select j.id
     from tree t
     cross join lateral (select x.id, x.turn from job x where x.id = t.id offset 0) j
-    order by case when j.turn = 4 then -j.id end nulls first, j.id);
+    order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id);
 end
 $$;
 
@@ -4014,7 +4127,7 @@ begin
     update job j
     set run_at = greatest(j.resume_at, stamp),
       resume_at = null,
-      turn = 2,
+      turn = _turn_unparked(),
       awaited = j.awaited or j.group_key is not null,
       waits_for = null,
       children = null
@@ -4022,7 +4135,7 @@ begin
   end if;
   if cardinality(ids) < cardinality(waiting) then
     insert into passed_over (queue_id, job_id)
-    select j.lane_id >> 16, j.waits_for
+    select _queue_of(j.lane_id), j.waits_for
     from job j
     where j.id = any (array(select unnest(waiting) except select unnest(ids)))
       and j.waits_for = any (ended);
@@ -4051,37 +4164,77 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  victim job;
-  lost bigint;
+  dependent job;
+  failed_id bigint;
 begin
-  for victim in
+  for dependent in
     select j.* from job j
-    where j.id = any (ids) and j.linked and j.turn < 3 and j.lease_until is null
+    where j.id = any (ids) and j.linked and not _is_parked(j.turn) and j.lease_until is null
     order by j.id
     for update skip locked
   loop
-    lost := _failed_dependency(victim.id, victim.on_dead);
-    continue when lost is null or _has_unmet_deps(victim.id, 'run');
-    victim.last_error := format('job %s did not succeed', lost);
-    if victim.on_dead = 'hold' then
+    failed_id := _failed_dependency(dependent.id, dependent.on_dead);
+    continue when failed_id is null or _has_unmet_deps(dependent.id, 'run');
+    dependent.last_error := format('job %s did not succeed', failed_id);
+    if dependent.on_dead = 'hold' then
       update job j
-      set turn = 0,
-        waits_for = lost,
+      set turn = _turn_queued(),
+        waits_for = failed_id,
         resume_at = coalesce(j.resume_at, j.run_at),
         run_at = 'infinity',
-        last_error = victim.last_error
-      where j.id = victim.id;
-      perform _unpark_group_jobs(array[
-        _cleanup_item(victim.id, victim.lane_id, null, victim.group_key, victim.awaited)]);
+        last_error = dependent.last_error
+      where j.id = dependent.id;
+      perform _unpark_group_jobs(array[_cleanup_item(
+        dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
-      delete from job j where j.id = victim.id;
-      perform _finish_jobs(array[victim], 'cancelled');
+      delete from job j where j.id = dependent.id;
+      perform _finish_jobs(array[dependent], 'cancelled');
     end if;
   end loop;
 end
 $$;
 
 comment on function _apply_on_dead is 'Cancels or holds jobs that have lost one. Private.';
+
+-- _clean_up_jobs: updates the links, dedup keys and groups of jobs that were just deleted.
+--
+-- Locks:  as _delete_links, _record_link_outcome and _release_keys_and_slots.
+-- Raises: nothing.
+-- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
+--         that the DELETE waited for. outcome is acked, dead or cancelled. A null array skips its
+--         step:
+--         1. Delete the links of linked_ids, the jobs that cannot be redriven.
+--         2. Record the outcome of ids, which must ascend. results and errors parallel ids.
+--         3. Release the dedup keys and group slots in items (_cleanup_item).
+--         Step 2 can wait for a producer, so it comes before any dedup row is locked.
+create or replace function _clean_up_jobs(
+  outcome text,
+  items loose_end[],
+  linked_ids bigint[],
+  ids bigint[],
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if linked_ids is not null then
+    perform _delete_links(linked_ids);
+  end if;
+  if ids is not null then
+    perform _record_link_outcome(ids, outcome, results, errors);
+  end if;
+  if items is not null then
+    perform _release_keys_and_slots(items, outcome = 'cancelled');
+  end if;
+end
+$$;
+
+comment on function _clean_up_jobs is
+  'Updates the links, dedup keys and groups of jobs that were just deleted. Private.';
 
 -- _dead_letter_jobs: ends jobs as dead: they become rows of dead_job, or letters in the dead letter queue of
 -- their queue.
@@ -4105,50 +4258,50 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  boxes bigint[] := array[]::bigint[];
-  box bigint;
-  buried bigint := 0::bigint;
+  dlq_ids bigint[] := array[]::bigint[];
+  dlq_id bigint;
+  moved bigint := 0::bigint;
 begin
-  for box in
-    select distinct x.box
+  for dlq_id in
+    select distinct x.dlq_id
     from (
       select (
-        select q.dead_letter_queue_id from queue q where q.id = j.lane_id >> 16 and q.current
-      ) as box
+        select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+      ) as dlq_id
       from job j where j.id = any (ids)
     ) x
-    where x.box is not null
+    where x.dlq_id is not null
     order by 1
   loop
-    perform _register_producer((box << 16) + 32768);
+    perform _register_producer(_lane_id(dlq_id));
     if exists (
       select from queue q
-      where q.id = box and q.current and q.policy not in ('standard', 'short'))
+      where q.id = dlq_id and q.current and q.policy not in ('standard', 'short'))
     then
-      perform _add_lane((box << 16) + 32768, ordered => true);
+      perform _add_lane(_lane_id(dlq_id), ordered => true);
     end if;
-    boxes := boxes || box;
+    dlq_ids := dlq_ids || dlq_id;
   end loop;
-  if cardinality(boxes) = 0 then
-    return _move_to_dead(ids, reason, errors, boxes);
+  if cardinality(dlq_ids) = 0 then
+    return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
   begin
-    buried := _move_to_dead(ids, reason, errors, boxes);
+    moved := _move_to_dead(ids, reason, errors, dlq_ids);
   exception when program_limit_exceeded then
     -- Which of them it is, only trying tells.
     if cardinality(ids) = 1 then
       return _move_to_dead(ids, reason, errors, array[]::bigint[]);
     end if;
     for i in 1..cardinality(ids) loop
-      buried := buried + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
     end loop;
-    return buried;
+    return moved;
   end;
-  foreach box in array boxes loop
-    perform _notify_if_idle(box);
+  foreach dlq_id in array dlq_ids loop
+    perform _notify_if_idle(dlq_id);
   end loop;
-  return buried;
+  return moved;
 end
 $$;
 
@@ -4180,24 +4333,37 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  ends loose_end[];
+  items loose_end[];
   linked boolean;
-  gone bigint[];
+  pending bigint[];
+  linked_ids bigint[];
+  ended_ids bigint[];
+  ended_results jsonb[];
 begin
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
     bool_or(num_nonnulls(e.linked, e.parent_id) > 0)
-  into ends, linked
+  into items, linked
   from unnest(ended) e;
   if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
-    ended := _finish_links(ended, outcome, ids, results);
-    gone := array(select e.id from unnest(ended) e order by e.id);
-    ends := array(
-      select l from unnest(ends) l where l.job_id = gone[width_bucket(l.job_id, gone)]);
+    pending := _pending_link_flags();
+    if outcome = 'acked'
+      and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
+    then
+      ended := _requeue_parents(ended);
+    end if;
+    select
+      array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+        filter (where e.dedup_key is not null or e.awaited),
+      array_agg(e.id) filter (where e.linked or e.id = any (pending)),
+      array_agg(e.id order by e.id),
+      array_agg(results[width_bucket(e.id, ids)] order by e.id)
+    into items, linked_ids, ended_ids, ended_results
+    from unnest(ended) e;
   end if;
-  if cardinality(ends) > 0 then
-    perform _release_keys_and_slots(ends, undone => outcome = 'cancelled');
+  if num_nonnulls(items, ended_ids) > 0 then
+    perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
   end if;
 
   insert into done_job (
@@ -4206,7 +4372,7 @@ begin
     result, last_error, done_at, keep_until
   )
   select
-    e.id, e.lane_id >> 16, (e.lane_id & 65535) - 32768, _finish_jobs.outcome,
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), _finish_jobs.outcome,
     coalesce(e.resume_at, e.run_at), e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts,
     e.worker, e.expires_at, e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload,
     e.progress,
@@ -4233,7 +4399,7 @@ create or replace function _move_to_dead(
   ids bigint[],
   reason text,
   errors text[],
-  boxes bigint[]
+  dlq_ids bigint[]
 )
 returns bigint
 language plpgsql
@@ -4247,29 +4413,29 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  family constant bigint[] := _subtree_ids(ids);
+  subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
-  last_words text[];
-  posted bigint[];
-  ends loose_end[];
+  last_errors text[];
+  forwarded bigint[];
+  items loose_end[];
 begin
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
       select q.dead_letter_queue_id
       from queue q
-      where q.id = j.lane_id >> 16
+      where q.id = _queue_of(j.lane_id)
         and q.current
-        and q.dead_letter_queue_id = any (boxes)
+        and q.dead_letter_queue_id = any (dlq_ids)
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as box, j.group_key is not null and exists (
-      select from queue q where q.id = j.lane_id >> 16 and q.current and q.dead_group = 'block'
+    ) as dlq_id, j.group_key is not null and exists (
+      select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
     ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
     )
-    select (r.box << 16) + 32768, clock, clock, q.version, case when q.grouped then 0 end,
+    select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
       case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
       jsonb_build_object(
         'schema', 'pgq_sql.dead-letter.v1',
@@ -4286,9 +4452,9 @@ begin
     cross join lateral (
       select v.version, v.expires_in, v.keep_done,
         v.policy not in ('standard', 'short') as grouped
-      from queue v where v.id = r.box and v.current offset 0
+      from queue v where v.id = r.dlq_id and v.current offset 0
     ) q
-  ), graves as (
+  ), dead_rows as (
     insert into dead_job (
       id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
       expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
@@ -4296,31 +4462,29 @@ begin
       retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
     )
     select
-      r.id, r.lane_id >> 16, (r.lane_id & 65535) - 32768, coalesce(r.resume_at, r.run_at),
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id), coalesce(r.resume_at, r.run_at),
       r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
       r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
       r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
       r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
       r.error, clock, r.blocks
     from removed r
-    where r.box is null
+    where r.dlq_id is null
   )
   select
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
-    array_agg(r.id) filter (where r.box is not null and r.linked),
+    array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
-        case when r.box is not null or not r.blocks then r.group_key end, r.awaited))
+        case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited)
-  into gone, last_words, posted, ends
+  into gone, last_errors, forwarded, items
   from removed r;
-  perform _release_keys_and_slots(ends);
-  perform _delete_links(posted);
-  perform _record_link_outcome(gone, 'dead', errors => last_words);
-  if cardinality(family) > cardinality(gone) then
+  perform _clean_up_jobs('dead', items, forwarded, gone, errors => last_errors);
+  if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
-      select j.id from job j where j.id = any (family) order by j.id for update skip locked
+      select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
     ), 'parent died');
   end if;
   return coalesce(cardinality(gone), 0)::bigint;
@@ -4338,18 +4502,18 @@ comment on function _move_to_dead is
 -- Notes:  Whatever removes jobs calls it, in a statement after the one that has removed them.
 --         Claims decide who runs, so it does no harm if somebody is looked at too early. undone:
 --         the jobs were taken away, and are neither done nor dead.
-create or replace function _release_keys_and_slots(ends loose_end[], undone boolean default false)
+create or replace function _release_keys_and_slots(items loose_end[], undone boolean default false)
 returns void
 language plpgsql
 volatile
 set search_path from current
 as $$
 begin
-  if exists (select from unnest(ends) e where e.dedup_key is not null) then
-    perform _release_keys(ends, undone);
+  if exists (select from unnest(items) e where e.dedup_key is not null) then
+    perform _release_keys(items, undone);
   end if;
-  if exists (select from unnest(ends) e where e.awaited) then
-    perform _unpark_group_jobs(ends);
+  if exists (select from unnest(items) e where e.awaited) then
+    perform _unpark_group_jobs(items);
   end if;
 end
 $$;
@@ -4370,7 +4534,7 @@ set search_path from current
 set jit = off
 as $$
 declare
-  ends loose_end[];
+  items loose_end[];
   ended bigint[];
 begin
   with taken as (
@@ -4384,15 +4548,16 @@ begin
     returning p.group_key, p.job_id
   )
   select
-    array_agg(row(0, _retry_unparks.queue_id, null, t.group_key, true)::loose_end)
+    array_agg(_slot_item(_retry_unparks.queue_id, t.group_key))
       filter (where t.group_key is not null),
     array_agg(t.job_id) filter (where t.job_id is not null)
-  into ends, ended
+  into items, ended
   from taken t;
   if ended is not null then
     perform _unpark_dependents(ended);
   end if;
-  return coalesce(cardinality(ended), 0) + case when ends is null then 0 else _unpark_group_jobs(ends) end;
+  return coalesce(cardinality(ended), 0)
+    + case when items is null then 0 else _unpark_group_jobs(items) end;
 end
 $$;
 
@@ -5042,7 +5207,7 @@ begin
   perform
   from job j
   where j.id = any (batch.ids)
-    and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+    and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
     and j.lease_until > _now()
   order by j.id
   for update;
@@ -5098,7 +5263,7 @@ comment on function _oversized_results is
 create or replace function _sort_batch(
   job_ids bigint[],
   out ids bigint[],
-  out places integer[],
+  out indexes integer[],
   out slice integer
 )
 language plpgsql
@@ -5108,13 +5273,13 @@ as $$
 begin
   if cardinality(job_ids) = 1 then
     ids := job_ids;
-    places := '{1}';
+    indexes := '{1}';
     return;
   end if;
-  select array_agg(x.id order by x.id), array_agg(x.place::integer order by x.id),
+  select array_agg(x.id order by x.id), array_agg(x.idx::integer order by x.id),
     case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
-  into ids, places, slice
-  from unnest(job_ids) with ordinality x(id, place);
+  into ids, indexes, slice
+  from unnest(job_ids) with ordinality x(id, idx);
 end
 $$;
 
@@ -5208,8 +5373,8 @@ as $$
 #variable_conflict use_column
 declare
   ids bigint[] := job_ids;
-  fences bigint[] := tokens;
-  words jsonb[] := results;
+  sorted_tokens bigint[] := tokens;
+  sorted_results jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
   linking constant text := coalesce(
     nullif(current_setting(_setting_name('links'), true), ''),
@@ -5217,21 +5382,22 @@ declare
   done bigint[];
   done_tokens bigint[];
   ended job[];
-  ends loose_end[];
+  items loose_end[];
   children bigint[];
-  place integer;
+  child_results jsonb[];
+  idx integer;
 begin
   if not coalesce(
-    array_dims(ids) = array_dims(fences)
+    array_dims(ids) = array_dims(sorted_tokens)
     and array_ndims(ids) = 1
     and array_lower(ids, 1) = 1
-    and num_nonnulls(array_position(ids, null), array_position(fences, null), results) = 0,
+    and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
     false)
   then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)]);
   end if;
   if results is not null and cardinality(ids) > 1000 then
-    -- As other batches; see _sort_batch.
+    -- _sort_batch explains why large batches are sliced.
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(ids) by 1000 loop
       return query
@@ -5244,42 +5410,43 @@ begin
   if ids <> array(select u.id from unnest(ids) u (id) order by u.id) then
     select array_agg(u.id order by u.id, u.token), array_agg(u.token order by u.id, u.token),
       array_agg(u.result order by u.id, u.token)
-    into ids, fences, words
+    into ids, sorted_tokens, sorted_results
     from unnest(job_ids, tokens, results) u (id, token, result);
   end if;
 
-  if words is not null then
-    too_large := _oversized_results(ids, words);
-    fences := array(
+  if sorted_results is not null then
+    too_large := _oversized_results(ids, sorted_results);
+    sorted_tokens := array(
       select case when u.id <> all (too_large) then u.token end
-      from unnest(ids, fences) with ordinality u (id, token, place) order by u.place);
+      from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
   end if;
 
   with removed as (
     delete from job j
     where j.id = any (ids)
-      and fences[width_bucket(j.id, ids)] = j.token
+      and sorted_tokens[width_bucket(j.id, ids)] = j.token
       and j.lease_until > _now()
     returning j.id, j.token, j.parent_id,
       case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as ended,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )
   select array_agg(r.id), array_agg(r.token), array_agg(r.ended) filter (where (r.ended).id > 0),
-    array_agg(r.loose) filter (where (r.loose).job_id > 0 and (r.ended).id is null),
+    array_agg(r.item) filter (where (r.item).job_id > 0 and (r.ended).id is null),
     array_agg(r.id) filter (where r.parent_id > 0 and (r.ended).id is null)
-  into done, done_tokens, ended, ends, children
+  into done, done_tokens, ended, items, children
   from removed r;
-  if num_nonnulls(ends, children, ended) > 0 then
-    if ends is not null then
-      perform _release_keys_and_slots(ends);
-    end if;
+  if num_nonnulls(items, children, ended) > 0 then
     if children is not null then
-      children := array(select c.id from unnest(children) c (id) order by c.id);
-      perform _record_link_outcome(children, 'acked', case when words is not null then array(
-        select words[width_bucket(c.id, ids)] from unnest(children) c (id) order by c.id) end);
+      select array_agg(c.id order by c.id),
+        array_agg(sorted_results[width_bucket(c.id, ids)] order by c.id)
+      into children, child_results
+      from unnest(children) c (id);
+    end if;
+    if num_nonnulls(items, children) > 0 then
+      perform _clean_up_jobs('acked', items, null, children, child_results);
     end if;
     if ended is not null then
-      perform _finish_jobs(ended, 'acked', ids, words);
+      perform _finish_jobs(ended, 'acked', ids, sorted_results);
     end if;
   end if;
   if cardinality(done) = cardinality(job_ids) then
@@ -5289,9 +5456,9 @@ begin
   end if;
 
   for i in 1..cardinality(job_ids) loop
-    place := array_position(done, job_ids[i]);
-    if done_tokens[place] = tokens[i] then
-      done_tokens[place] := null;
+    idx := array_position(done, job_ids[i]);
+    if done_tokens[idx] = tokens[i] then
+      done_tokens[idx] := null;
       return query select i::bigint, job_ids[i], 'acked';
     elsif job_ids[i] = any (too_large) then
       return query select i::bigint, job_ids[i], 'result too large';
@@ -5389,7 +5556,7 @@ declare
   batch record;
   last integer;
   done bigint[];
-  last_words text[];
+  last_errors text[];
 begin
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
   batch := _sort_batch(job_ids);
@@ -5405,21 +5572,22 @@ begin
   end if;
 
   select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_words
+  into done, last_errors
   from (
-    select j.id, coalesce(errors[batch.places[width_bucket(j.id, batch.ids)]], 'failed') as error
+    select j.id, coalesce(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 'failed') as error
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  perform _dead_letter_jobs(done, 'failed', last_words);
+  perform _dead_letter_jobs(done, 'failed', last_errors);
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead' else _lost_or_gone(u.job_id) end
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead'
+      else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -5499,10 +5667,11 @@ declare
   batch record;
   last integer;
   done bigint[];
-  ends timestamptz[];
+  deadlines timestamptz[];
   too_large bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
   perform _check_lease('extend', e) from unnest(extends) e;
   too_large := array(
     select u.id from unnest(job_ids, progresses) u (id, progress)
@@ -5522,19 +5691,19 @@ begin
   with updated as (
     update job j
     set lease_until = clock + coalesce(
-      _fixed_interval(extends[batch.places[width_bucket(j.id, batch.ids)]]),
+      _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
       j.visibility_timeout,
       (select q.visibility_timeout from queue q where q.version = j.settings)),
       progress = coalesce(
-        progresses[batch.places[width_bucket(j.id, batch.ids)]], j.progress)
+        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until
   )
   select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
-  into done, ends
+  into done, deadlines
   from updated u;
 
   return query
@@ -5543,7 +5712,7 @@ begin
       when u.job_id = any (too_large) then 'progress too large'
       else _lost_or_gone(u.job_id) end,
     case when done[width_bucket(u.job_id, done)] = u.job_id
-      then ends[width_bucket(u.job_id, done)] end,
+      then deadlines[width_bucket(u.job_id, done)] end,
     clock
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
@@ -5622,14 +5791,14 @@ begin
   with updated as (
     update job j
     set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]), '0'),
+        + coalesce(_fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then 1 end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     returning j.id
   )
@@ -5757,12 +5926,13 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  spent bigint[];
-  last_words text[];
+  out_of_attempts bigint[];
+  last_errors text[];
   stamp timestamptz;
   done bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then
@@ -5777,30 +5947,30 @@ begin
   end if;
 
   select
-    array_agg(x.id order by x.id) filter (where x.spent),
-    array_agg(x.error order by x.id) filter (where x.spent)
-  into spent, last_words
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into out_of_attempts, last_errors
   from (
-    select j.id, errors[batch.places[width_bucket(j.id, batch.ids)]] as error,
+    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
       j.attempt >= coalesce(
         j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as spent
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  if spent is not null then
-    perform _dead_letter_jobs(spent, 'max attempts exceeded', last_words);
+  if out_of_attempts is not null then
+    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
   end if;
 
   stamp := _register_job_lanes(batch.ids);
   with updated as (
     update job j
     set run_at = stamp + coalesce(
-        _fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]),
+        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
         _backoff(
           j.attempt,
           coalesce(j.retry_backoff, q.retry_backoff),
@@ -5810,14 +5980,14 @@ begin
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then 1 end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null,
       last_error = coalesce(
-        left(errors[batch.places[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
+        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
     from queue q
     where q.version = j.settings
       and j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     returning j.id
   )
@@ -5828,7 +5998,7 @@ begin
   select u.ordinal, u.job_id,
     case
       when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
-      when u.job_id = any (spent) then 'dead'
+      when u.job_id = any (out_of_attempts) then 'dead'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -9693,13 +9863,13 @@ as $$
 declare
   clock constant timestamptz := _now();
   since timestamptz := to_timestamp(_expiry_cursor(1));
-  bottom_at double precision := _expiry_cursor(2);
+  full_scan_at double precision := _expiry_cursor(2);
   ids bigint[];
   last timestamptz;
 begin
-  if whole or not coalesce(bottom_at - date_part('epoch', clock) between 0 and 60, false) then
+  if whole or not coalesce(full_scan_at - date_part('epoch', clock) between 0 and 60, false) then
     since := '-infinity';
-    bottom_at := date_part('epoch', clock) + 60;
+    full_scan_at := date_part('epoch', clock) + 60;
   end if;
   select array_agg(x.id), max(x.expires_at) into ids, last
   from (
@@ -9713,7 +9883,7 @@ begin
     else coalesce(last, since) end;
   perform set_config(
     concat('pgq_sql.expired_', 'queue'::regclass::oid),
-    array[date_part('epoch', since), bottom_at]::text, false);
+    array[date_part('epoch', since), full_scan_at]::text, false);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
 end
 $$;
@@ -9728,7 +9898,12 @@ comment on function _expire_jobs is 'Makes expired jobs dead; answers how many. 
 -- Notes:  The head stops at the first job that is free, and claims go past it while an open
 --         transaction holds that row: one that claims, suspends, cancels or replaces it. What they
 --         have claimed lies right behind it, before the jobs that nobody has touched.
-create or replace function _expired_leases_past_head(lane_id bigint, head timestamptz, head_id bigint, n integer)
+create or replace function _expired_leases_past_head(
+  lane_id bigint,
+  head timestamptz,
+  head_id bigint,
+  n integer
+)
 returns bigint[]
 language plpgsql
 stable
@@ -9748,7 +9923,8 @@ begin
       from job j
       where j.lane_id = _expired_leases_past_head.lane_id
         and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
+        and (j.run_at, j.id)
+          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
         and j.run_at <= clock
       order by j.run_at, j.id
       limit n
@@ -9807,7 +9983,7 @@ declare
   clock constant timestamptz := _now();
   before constant double precision := _next_maintenance_at(queue_id);
   until constant double precision := date_part('epoch', clock) + 0.05;
-  tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
+  next_at_setting constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
   failed_at constant text := _setting_name(concat('failed_', queue_id));
   target queue;
   failure text;
@@ -9815,7 +9991,7 @@ begin
   if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _handle_failover();
   end if;
-  perform set_config(tended, until::text, false);
+  perform set_config(next_at_setting, until::text, false);
   -- test point: maintenance isolation check
   if current_setting('transaction_isolation') <> 'read committed'
     or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
@@ -9830,11 +10006,9 @@ begin
   if (floor(before) <> floor(until) or _expiry_cursor(1) < until - 5 or exists (
       select
       from lane l
-      cross join lateral (
-        select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-        from mark k where k.lane_id = l.id order by k.seq desc limit 1
-      ) m
-      where l.id between _maintain_queue.queue_id << 16 and (_maintain_queue.queue_id << 16) + 65535
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(_maintain_queue.queue_id)
+        and _last_lane(_maintain_queue.queue_id)
         and (m.tail, m.tail_id) < (m.head, m.head_id)
         and not m.sweep_at between clock and clock + interval '1 hour'))
     and pg_try_advisory_xact_lock(
@@ -9860,7 +10034,7 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
-    perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
+    perform set_config(next_at_setting, (date_part('epoch', _now()) + 0.05)::text, false);
   end if;
   if failure is not null then
     perform set_config(failed_at, until::text, false);
@@ -9890,6 +10064,135 @@ return coalesce(nullif(
 comment on function _next_maintenance_at is
   'Until when this session need not keep house for the queue, in seconds since 1970. Private.';
 
+-- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_links.
+-- Raises: nothing.
+-- Notes:  A dead job that blocks its group is never purged.
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  purged bigint;
+  ids bigint[];
+begin
+  with removed as (
+    delete from dead_job d
+    where d.id = any (array(
+      select x.id from dead_job x
+      where x.queue_id = target.id
+        and x.dead_at < case when target.keep_dead < interval '2000 years'
+          then clock - target.keep_dead else '-infinity' end
+        and not x.blocks
+      order by x.dead_at
+      limit n
+      for update skip locked
+    ))
+    returning d.id, d.linked
+  )
+  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
+  perform _delete_links(ids);
+  return purged;
+end
+$$;
+
+comment on function _purge_dead_jobs is
+  'Deletes up to n dead jobs older than keep_dead and returns their number. Private.';
+
+-- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued is still open: its jobs come late, and sweeps have more to walk.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select string_agg(k.pid::text, ', ' order by k.pid) as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      and k.classid::bigint = (_lane_lock_key(l.id) >> 32) & 4294967295
+      and k.objid::bigint = _lane_lock_key(l.id) & 4294967295
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  return query
+  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease ran out at %s', x.lease_until),
+    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
+  from queue q
+  cross join lateral (
+    select min(y.lease_until) as lease_until
+    from (
+      select j.lease_until
+      from lane l
+      left join _watermark(l.id) m on true
+      cross join lateral (
+        select r.lease_until from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 1000
+      ) j
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+    ) y
+    where y.lease_until < clock - interval '1 minute'
+  ) x
+  where q.current and x.lease_until is not null;
+
+  return query
+  select case when s.paused then 'info' else 'warning' end,
+    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready)),
+    case when s.paused then 'resume_queue when it may go on.'
+      else 'More workers, larger claims, or find out why none runs.' end
+  from queue q
+  cross join lateral queue_stats(q.name, 1000) s
+  where q.current and s.oldest_ready > interval '5 minutes';
+end
+$$;
+
+comment on function _queue_findings is
+  'Returns doctor''s findings about open producers, unswept leases and backlogs. Private.';
+
 -- _repair_links: ends live descendants of jobs that died lately, lets jobs go that wait for one that
 -- is gone, and removes links that nobody needs; at most n of each kind. Answers how many jobs.
 --
@@ -9913,7 +10216,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  words constant bigint[] := array(
+  tombstones constant bigint[] := array(
     select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
   start constant bigint := (
     select (random() * l.job_id)::bigint
@@ -9922,10 +10225,10 @@ declare
   gone bigint[];
   awaited bigint[];
 begin
-  if cardinality(words) > 0
+  if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
-    delete from link l where l.job_id = 0 and l.on_id = any (words);
+    delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
   end if;
 
   orphans := array(
@@ -9963,7 +10266,7 @@ begin
   )
   select
     array_agg(w.id) filter (where j.id is null and d.id is null),
-    array_agg(j.waits_for) filter (where j.turn = 4 and o.id is null)
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null)
   into gone, awaited
   from (select x.id from waiting x where x.id is not null limit n) w
   left join lateral (
@@ -9979,6 +10282,54 @@ $$;
 
 comment on function _repair_links is
   'Ends children of dead parents, and mends what else is wrong in table link. Private.';
+
+-- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _snapshot_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'long transaction', format('pid %s', a.pid),
+    format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
+    'While it is open nothing that it could still see is vacuumed: tables grow. End it, or '
+      'pg_terminate_backend(pid).'
+  from pg_stat_activity a
+  where a.xact_start < clock - interval '5 minutes'
+    -- Of another database it holds nothing back here; a walsender has none.
+    and (a.datname is null or a.datname = current_database())
+    and (a.backend_xmin is not null or a.backend_xid is not null)
+    and a.pid <> pg_backend_pid();
+
+  return query
+  select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
+    'As a long transaction. COMMIT PREPARED or ROLLBACK PREPARED it.'
+  from pg_prepared_xacts p
+  where p.database = current_database() and p.prepared < clock - interval '5 minutes';
+
+  return query
+  select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
+    case when s.active then 'active' else 'not active' end,
+    'Drop it if nobody needs it any more.'
+  from pg_replication_slots s
+  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
+end
+$$;
+
+comment on function _snapshot_findings is
+  'Returns doctor''s findings about transactions and slots that delay vacuum. Private.';
 
 -- _sweep_dropped_queue: ends jobs whose queue was dropped while their producer was still open.
 --
@@ -10001,8 +10352,8 @@ begin
   from (
     select j.id
     from job j
-    where j.lane_id between _sweep_dropped_queue.queue_id << 16
-        and (_sweep_dropped_queue.queue_id << 16) + 65535
+    where j.lane_id between _first_lane(_sweep_dropped_queue.queue_id)
+        and _last_lane(_sweep_dropped_queue.queue_id)
       and j.lane_id > 0
     limit n
     for update skip locked
@@ -10049,41 +10400,36 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  last record;
-  spent bigint[];
+  last mark;
+  out_of_attempts bigint[];
   lost bigint[];
-  unseen bigint[];
-  settled timestamptz;
-  oldest timestamptz;
-  oldest_id bigint;
+  late_ids bigint[];
+  horizon timestamptz;
 begin
   select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
     coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
-  into last
+  into last.busy, last.head, last.head_id, last.tail, last.tail_id
   from (
     select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
       as created_at
-    from queue v where v.id = _sweep_lane.lane_id >> 16
+    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
   ) q
-  left join lateral (
-    select k.head, k.head_id, k.tail, k.tail_id, k.busy
-    from mark k where k.lane_id = _sweep_lane.lane_id order by k.seq desc limit 1
-  ) m on m.head <= clock + interval '1 second';
-  settled := _producer_horizon(lane_id, last.tail);
+  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
+  horizon := _producer_horizon(lane_id, last.tail);
   if whole then
     last.tail := '-infinity';
   end if;
 
   select
-    array_agg(x.id order by x.id) filter (where x.spent),
-    array_agg(x.id) filter (where x.claimed and not x.spent),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
     array_agg(x.id) filter (where not x.claimed)
-  into spent, lost, unseen
+  into out_of_attempts, lost, late_ids
   from (
     select l.id, l.lease_until is not null as claimed,
       l.lease_until is not null and l.attempt >= coalesce(
         l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as spent
+        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
     from (
       select * from (
         select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
@@ -10110,55 +10456,29 @@ begin
     ) l
   ) x;
 
-  exhausted := case when spent is null then 0 else _dead_letter_jobs(
-    spent, 'max attempts exceeded', array_fill('lease expired'::text, array[cardinality(spent)])
+  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
+    out_of_attempts, 'max attempts exceeded',
+    array_fill('lease expired'::text, array[cardinality(out_of_attempts)])
   ) end;
   recovered := coalesce(cardinality(lost), 0)::bigint;
-  late := coalesce(cardinality(unseen), 0)::bigint;
+  late := coalesce(cardinality(late_ids), 0)::bigint;
   if recovered + late > 0 then
     perform _register_producer(lane_id);
     update job j
     set run_at = _now(), lease_until = null, worker = null,
       turn = case when j.turn is null then null
-        when j.turn = 1 or j.lease_until is not null then 1 else 2 end,
-      resume_at = case when j.group_key is not null or j.turn <> 1 and j.lease_until is null
+        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+        else _turn_unparked() end,
+      resume_at = case when j.group_key is not null
+          or j.turn <> _turn_holds_slot() and j.lease_until is null
         then coalesce(j.resume_at, j.run_at) end,
       awaited = j.awaited or j.turn is not null,
       last_error = case when j.lease_until is null then j.last_error else 'lease expired' end
-    where j.id = any (lost || unseen);
+    where j.id = any (lost || late_ids);
   end if;
 
   -- test point: sweep tail
-  select j.run_at, j.id into oldest, oldest_id
-  from job j
-  where j.lane_id = _sweep_lane.lane_id
-    and j.lane_id > 0
-    and (j.run_at, j.id) >= (last.tail, last.tail_id)
-    and (j.run_at, j.id) < (last.head, last.head_id)
-  order by j.run_at, j.id
-  limit 1;
-  if not found then
-    oldest := last.head;
-    oldest_id := last.head_id;
-  end if;
-  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-  values (
-    lane_id, last.head, last.head_id, least(oldest, settled),
-    case when oldest <= settled then oldest_id else 0 end, clock,
-    case when exhausted + recovered + late >= n then '-infinity'
-      else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
-    coalesce(last.busy, false)
-  );
-  delete from mark k
-  where k.ctid = any (array(
-    select m.ctid
-    from mark m
-    where m.lane_id = _sweep_lane.lane_id
-      and m.made_at < clock - interval '10 seconds'
-    order by m.seq
-    limit 1000
-    for update skip locked
-  ));
+  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
 end
 $$;
 
@@ -10200,12 +10520,9 @@ begin
     select l.id
     from (
       select distinct i.id from lane i
-      where i.id between _sweep_lanes.queue_id << 16 and (_sweep_lanes.queue_id << 16) + 65535
+      where i.id between _first_lane(_sweep_lanes.queue_id) and _last_lane(_sweep_lanes.queue_id)
     ) l
-    left join lateral (
-      select k.head, k.head_id, k.tail, k.tail_id, k.sweep_at
-      from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on true
+    left join _watermark(l.id) m on true
     where whole
       or ((m.tail, m.tail_id) < (m.head, m.head_id)
         and not m.sweep_at between clock and clock + interval '1 hour')
@@ -10256,8 +10573,6 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  clock constant timestamptz := _now();
-  ids bigint[];
   target queue;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
@@ -10265,27 +10580,11 @@ begin
 
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
-  with removed as (
-    delete from dead_job d
-    where d.id = any (array(
-      select x.id from dead_job x
-      where x.queue_id = _sweep_queue.queue_id
-        and x.dead_at < case when target.keep_dead < interval '2000 years'
-          then clock - target.keep_dead else '-infinity' end
-        and not x.blocks
-      order by x.dead_at
-      limit n
-      for update skip locked
-    ))
-    returning d.id, d.linked
-  )
-  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
-  perform _delete_links(ids);
-  purged := purged + _sweep_keys(queue_id, n, whole);
+  purged := _purge_dead_jobs(target, n) + _sweep_keys(queue_id, n, whole);
 
   if whole and target.current and exists (
     select from lane l
-    where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered)
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
   then
     perform _defer_group_unparks(target, n);
   end if;
@@ -10314,101 +10613,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
 begin
-  return query
-  select 'warning', 'long transaction', format('pid %s', a.pid),
-    format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'While it is open nothing that it could still see is vacuumed: tables grow. End it, or '
-      'pg_terminate_backend(pid).'
-  from pg_stat_activity a
-  where a.xact_start < clock - interval '5 minutes'
-    -- Of another database it holds nothing back here; a walsender has none.
-    and (a.datname is null or a.datname = current_database())
-    and (a.backend_xmin is not null or a.backend_xid is not null)
-    and a.pid <> pg_backend_pid();
-
-  return query
-  select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'As a long transaction. COMMIT PREPARED or ROLLBACK PREPARED it.'
-  from pg_prepared_xacts p
-  where p.database = current_database() and p.prepared < clock - interval '5 minutes';
-
-  return query
-  select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
-    case when s.active then 'active' else 'not active' end,
-    'Drop it if nobody needs it any more.'
-  from pg_replication_slots s
-  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
-
-  return query
-  select 'warning', 'open producer', format('queue "%s"', q.name),
-    format('priority %s, since %s, pids %s', (l.id & 65535) - 32768, m.tail, p.pids),
-    'A transaction that enqueued is still open: its jobs come late, and sweeps have more to walk.'
-  from (select distinct i.id from lane i) l
-  join queue q on q.id = l.id >> 16 and q.current
-  cross join lateral (
-    select k.head, k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-  ) m
-  left join lateral (
-    select j.id from job j
-    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
-    limit 1
-  ) j on true
-  cross join lateral (
-    select string_agg(k.pid::text, ', ' order by k.pid) as pids
-    from pg_locks k
-    where k.locktype = 'advisory'
-      and k.objsubid = 1
-      and k.mode = 'ShareLock'
-      and k.classid::bigint = (_lane_lock_key(l.id) >> 32) & 4294967295
-      and k.objid::bigint = _lane_lock_key(l.id) & 4294967295
-      and k.database = (select d.oid from pg_database d where d.datname = current_database())
-  ) p
-  where m.tail < least(m.head, clock - interval '1 minute')
-    and j.id is null
-    and p.pids is not null;
-
-  return query
-  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
-    format('a lease ran out at %s', x.lease_until),
-    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
-  from queue q
-  cross join lateral (
-    select min(y.lease_until) as lease_until
-    from (
-      select j.lease_until
-      from lane l
-      left join lateral (
-        select k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-      ) m on true
-      cross join lateral (
-        select r.lease_until from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 1000
-      ) j
-      where l.id between q.id << 16 and (q.id << 16) + 65535
-    ) y
-    where y.lease_until < clock - interval '1 minute'
-  ) x
-  where q.current and x.lease_until is not null;
-
-  return query
-  select case when s.paused then 'info' else 'warning' end,
-    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
-    format('queue "%s"', q.name),
-    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
-      date_trunc('second', s.oldest_ready)),
-    case when s.paused then 'resume_queue when it may go on.'
-      else 'More workers, larger claims, or find out why none runs.' end
-  from queue q
-  cross join lateral queue_stats(q.name, 1000) s
-  where q.current and s.oldest_ready > interval '5 minutes';
-
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
   return query select * from _schedule_findings();
 
   return query
@@ -10525,7 +10732,7 @@ begin
     -- A dropped queue is visited only for what is left of it.
     continue when not known and not exists (
         select from job j
-        where j.lane_id between target_id << 16 and (target_id << 16) + 65535
+        where j.lane_id between _first_lane(target_id) and _last_lane(target_id)
           and j.lane_id > 0)
       and not exists (select from dead_job d where d.queue_id = target_id)
       and not exists (select from dedup d where d.queue_id = target_id);
@@ -10557,6 +10764,43 @@ comment on function sweep is
   'window), stranded (waited for nobody, let go, or lived on though their parent was dead, dead), '
   'dropped (jobs of a dropped queue, dead), fired (jobs made by schedules), history (days of done '
   'jobs past keep_done). Later versions may add tasks. Errors: 22023, 25001.';
+
+-- _choose_batch: returns the ctids of the jobs that claim_group should claim.
+--
+-- Locks:  as _try_lock_ready and _lock_group_batch.
+-- Raises: nothing.
+-- Notes:  The first candidate that can be locked selects the group. If it has no group, or none can
+--         be locked, the batch consists of the ungrouped jobs.
+create or replace function _choose_batch(
+  target queue,
+  candidates tid[],
+  ungrouped bigint[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  leader constant tid[] := _try_lock_ready(candidates, 1, clock);
+  key constant text := (select j.group_key from job j where j.ctid = leader[1]);
+begin
+  if key is null then
+    return _order_candidates(ungrouped, '{}', true);
+  end if;
+  return _lock_group_batch(target, key, tail, n);
+end
+$$;
+
+comment on function _choose_batch is
+  'Returns the ctids of the jobs that claim_group should claim. Private.';
 
 -- _claim_grouped: claim, for a queue with groups. linked: whether jobs may wait for others, too.
 --
@@ -10592,10 +10836,9 @@ declare
   clock timestamptz := _now();
   target constant queue := _find_queue(queue);
   front record;
-  next_ones tid[];
-  singles bigint[];
-  run_of text;
-  judged boolean;
+  candidates tid[];
+  ungrouped bigint[];
+  evaluated boolean;
   taken bigint;
   short boolean;
   again boolean;
@@ -10608,32 +10851,26 @@ begin
   tail := _queue_tail(target.id, clock);
 
   front := _scan_candidates(target, n, together, round);
-  judged := cardinality(front.unjudged) > 0 and _evaluate_deps(front.unjudged[:1000]) > 0;
+  evaluated := cardinality(front.unevaluated) > 0 and _evaluate_deps(front.unevaluated[:1000]) > 0;
   if linked then
     perform _evaluate_group_heads(target, front.groups);
   end if;
   -- test point: grouped claim clock
   clock := _now();
-  next_ones := case target.group_limit
+  candidates := case target.group_limit
     when 1 then _first_in_groups(target, front.groups, tail, clock)
     else _next_in_groups(
       target, front.groups, case when front.enough then front.shares end, tail, clock, null)
   end;
   if round > 2 or target.group_limit > 1 then
     -- There may be more than n: others held what was found, or a group has several.
-    next_ones := _order_candidates(front.free, next_ones, target.group_limit = 1);
-    singles := front.free;
+    candidates := _order_candidates(front.free, candidates, target.group_limit = 1);
+    ungrouped := front.free;
     front.free := '{}';
   end if;
-  if together and cardinality(next_ones) > 0 then
-    next_ones := _try_lock_ready(next_ones, 1, clock);
-    run_of := (select x.group_key from job x where x.ctid = next_ones[1]);
-    if run_of is not null then
-      next_ones := _lock_group_batch(target, run_of, tail, n);
-      clock := _now();
-    else
-      next_ones := _order_candidates(singles, '{}', true);
-    end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
   end if;
   -- test point: grouped claim update
   return query
@@ -10641,7 +10878,7 @@ begin
     update job j
     set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
       attempt = j.attempt + 1,
-      turn = case when j.group_key is not null then 1 else j.turn end,
+      turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
       worker = _claim_grouped.worker,
       lease_until = clock + coalesce(
         _claim_grouped.visibility_timeout,
@@ -10659,7 +10896,7 @@ begin
         for update skip locked
       ) || array(
         select x.ctid
-        from unnest(next_ones) u (ctid)
+        from unnest(candidates) u (ctid)
         cross join lateral (
           select y.ctid
           from job y
@@ -10681,7 +10918,7 @@ begin
       c.max_attempts,
       case when c.settings = target.version then target.max_attempts
         else (select q.max_attempts from queue q where q.version = c.settings) end),
-    ((c.lane_id & 65535) - 32768)::integer, c.group_key,
+    _priority_of(c.lane_id), c.group_key,
     case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
     c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
     nullif(c.children, 0)
@@ -10692,7 +10929,7 @@ begin
   get diagnostics taken = row_count;
   -- Of groups that were counted on, others may just have taken the next job.
   short := taken < case when together or front.enough then 1 else n end;
-  again := short and (judged or front.enough);
+  again := short and (evaluated or front.enough);
   if short and (round > 3 or not again) or front.passed > 200 then
     again := _park_group_backlog(target, 1000) and short or again;
   end if;
@@ -10745,7 +10982,7 @@ begin
   return query
   with claimed as materialized (
     select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
-  ), noted as (
+  ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
       state.counted_until || date_bin(
@@ -10792,7 +11029,7 @@ begin
   set turn = case when j.group_key is not null then j.turn end,
     children = (select count(*) from link l where l.job_id = j.id and l.child)
   where j.id = any (locked)
-    and j.turn < 3
+    and not _is_parked(j.turn)
     and j.run_at < 'infinity'
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);
@@ -10822,30 +11059,30 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  judged bigint[];
-  next_ones bigint[];
+  evaluated bigint[];
+  candidates bigint[];
 begin
   for round in 1..10 loop
-    next_ones := array(
+    candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (0), (2)) line (turn)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
       cross join lateral (
-        select j.id, j.linked and j.children is null as unjudged
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = line.turn
-          and j.turn <> 1
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id
         limit target.group_limit + 10
       ) x
-      where x.unjudged);
-    exit when next_ones in ('{}', judged);
-    perform _evaluate_deps(next_ones);
-    judged := next_ones;
+      where x.unevaluated);
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
   end loop;
 end
 $$;
@@ -10874,26 +11111,25 @@ as $$
 declare
   clock constant timestamptz := _now();
   reach bigint := n::bigint + 10;
-  next_ones bigint[];
+  candidates bigint[];
   ready bigint;
 begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
   end if;
   loop
-    select array_agg(r.id) filter (where r.unjudged), count(*) filter (where not r.unjudged)
-    into next_ones, ready
+    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    into candidates, ready
     from (
       select distinct l.id
       from lane l
-      where l.id between _evaluate_lane_heads.queue_id << 16 and (_evaluate_lane_heads.queue_id << 16) + 65535
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
     ) lane
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
       select j.id,
-        (j.linked and j.turn is not null and j.children is null) is true as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
@@ -10903,7 +11139,7 @@ begin
       order by j.run_at, j.id
       limit reach
     ) r;
-    exit when next_ones is null or ready + _evaluate_deps(next_ones) >= n or reach >= 1000;
+    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
     reach := least(10 * reach, 1000);
   end loop;
 end
@@ -10935,21 +11171,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  line constant tid[] := array(
+  heads constant tid[] := array(
     select
       case when not exists (
           select from job j
-          where (j.lane_id >> 16) = target.id
+          where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn = 1
+            and j.turn = _turn_holds_slot()
             and j.run_at >= tail
           offset 0)
         and not exists (
           select from job j
-          where (j.lane_id >> 16) = target.id
+          where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn > 1
-            and j.turn <> 1
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
           offset 0)
         and not exists (
           select from dead_job d
@@ -10959,11 +11195,11 @@ declare
             and d.blocks
           offset 0)
       then (
-        select case when (j.linked and j.children is null) is not true then j.ctid end
+        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = 0
+          and j.turn = _turn_queued()
           and coalesce(j.resume_at, j.run_at) >= tail
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
@@ -10973,11 +11209,11 @@ declare
       ) end
     from unnest(groups) g (key));
 begin
-  if array_position(line, null) is null then
-    return line;
+  if array_position(heads, null) is null then
+    return heads;
   end if;
-  return array_remove(line, null) || _next_in_groups(
-    target, array(select u.key from unnest(groups, line) u (key, first) where u.first is null),
+  return array_remove(heads, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
     null, tail, clock, null);
 end
 $$;
@@ -11002,7 +11238,12 @@ comment on function _limit_lock_key is 'Key of the lock of a queue with limits. 
 -- Locks:  their rows; as _unpark_group_jobs.
 -- Raises: nothing.
 -- Notes:  The caller holds the group's lock, and has found that its first job may run.
-create or replace function _lock_group_batch(target queue, group_key text, tail timestamptz, n integer)
+create or replace function _lock_group_batch(
+  target queue,
+  group_key text,
+  tail timestamptz,
+  n integer
+)
 returns tid[]
 language plpgsql
 volatile
@@ -11013,29 +11254,28 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  run tid[];
+  batch tid[];
   locked tid[];
 begin
-  -- Those behind the first one may have been put aside.
-  perform _unpark_group_jobs(array(
-    select row(0, target.id, null, group_key, true)::loose_end
-    from generate_series(2, least(n, 10000))));
-  run := _next_in_groups(
+  -- The jobs after the first may be parked.
+  perform _unpark_group_jobs(
+    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
+  batch := _next_in_groups(
     target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
   if target.group_limit > 1 then
     -- The first ones may be due later, and leave a place to others.
-    run := run[(
-      select min(u.place)
-      from unnest(run) with ordinality u (ctid, place)
+    batch := batch[(
+      select min(u.idx)
+      from unnest(batch) with ordinality u (ctid, idx)
       where u.ctid is not null):];
   end if;
-  run := run[:least(n, coalesce(array_position(run, null) - 1, n))];
+  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- None may come before one that somebody else holds.
-  locked := _try_lock_ready(run, n, _now());
-  return run[:coalesce((
-    select min(u.place) - 1
-    from unnest(run) with ordinality u (ctid, place)
-    where u.ctid is distinct from locked[u.place]), n)];
+  locked := _try_lock_ready(batch, n, _now());
+  return batch[:coalesce((
+    select min(u.idx) - 1
+    from unnest(batch) with ordinality u (ctid, idx)
+    where u.ctid is distinct from locked[u.idx]), n)];
 end
 $$;
 
@@ -11079,7 +11319,7 @@ begin
     into state.job_ids, state.tokens
     from (
       select distinct l.id
-      from lane l where l.id between target.id << 16 and (target.id << 16) + 65535
+      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
     ) lane
     cross join lateral (
       select r.id, r.token
@@ -11155,8 +11395,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  line constant tid[] := array(
-    select case when line.ready then line.ctid end
+  heads constant tid[] := array(
+    select case when heads.ready then heads.ctid end
     from unnest(groups, shares) g (key, share)
     cross join lateral (
       select case when count(*) < target.group_limit
@@ -11164,9 +11404,9 @@ declare
       from (
         select
         from job j
-        where (j.lane_id >> 16) = target.id
+        where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = 1
+          and j.turn = _turn_holds_slot()
           and j.run_at >= tail
           and j.lease_until is not null
         union all
@@ -11176,7 +11416,7 @@ declare
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
-    ) places
+    ) slots
     cross join lateral (
       select first.ctid, first.ready
       from (
@@ -11184,22 +11424,22 @@ declare
         from (
           (
             select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and (j.linked and j.children is null) is not true as ready
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 1
+              and j.turn = _turn_holds_slot()
               and j.run_at >= tail
               and j.lease_until is null
           )
           union all
           (
             select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
-              (j.linked and j.children is null) is not true and (j.expires_at <= clock) is not true
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 0
+              and j.turn = _turn_queued()
               and coalesce(j.resume_at, j.run_at) >= tail
               and coalesce(j.resume_at, j.run_at) <= clock
               and j.run_at <= clock
@@ -11211,12 +11451,12 @@ declare
           (
             select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
-                and (j.linked and j.children is null) is not true
+                and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 2
+              and j.turn = _turn_unparked()
               and least(j.resume_at, j.run_at) <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
@@ -11226,22 +11466,22 @@ declare
           (
             select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
             from job j
-            where (j.lane_id >> 16) = target.id
+            where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
-              and j.turn = 3
+              and j.turn = _turn_parked_group()
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
             limit coalesce(run, target.group_limit)
           )
         ) l
         order by l.begun desc, l.due, l.id
-        limit places.free
+        limit slots.free
       ) first
       where first.ready or run is not null
       limit g.share
-    ) line);
+    ) heads);
 begin
-  return line;
+  return heads;
 end
 $$;
 
@@ -11254,7 +11494,7 @@ comment on function _next_in_groups is
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The first one of a group has the place of the group's highest, and so on.
-create or replace function _order_candidates(free bigint[], next_ones tid[], one_of_each boolean)
+create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
 returns tid[]
 language plpgsql
 stable
@@ -11265,25 +11505,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if one_of_each then
+  if one_per_group then
     return array(
       select x.ctid
       from job x
-      where x.ctid = any (next_ones || array(
+      where x.ctid = any (candidates || array(
         select y.ctid from job y where y.id = any (free) and y.group_key is null))
       order by x.lane_id desc, x.run_at, x.id);
   end if;
   return array(
     with candidate as (
-      select x.ctid, '' as key, 0::bigint as place, x.lane_id, x.run_at, x.id
+      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
       from job x where x.id = any (free) and x.group_key is null
       union all
-      select u.ctid, concat('of ', x.group_key), u.place, x.lane_id, x.run_at, x.id
-      from unnest(next_ones) with ordinality u (ctid, place)
+      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
+      from unnest(candidates) with ordinality u (ctid, idx)
       cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
     ), ranked as (
       select c.*,
-        row_number() over (partition by c.key order by c.place, c.lane_id desc, c.run_at, c.id)
+        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
           as turn,
         row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
       from candidate c
@@ -11316,7 +11556,7 @@ create or replace function _scan_candidates(
   out free bigint[],
   out groups text[],
   out shares integer[],
-  out unjudged bigint[],
+  out unevaluated bigint[],
   out passed integer,
   out enough boolean
 )
@@ -11332,35 +11572,33 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  most_groups constant bigint := case when together then 1 + 100 * further
+  max_groups constant bigint := case when together then 1 + 100 * further
     else 250 + 250 * further end;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
-  place integer;
+  idx integer;
   found bigint := 0::bigint;
-  looked_at bigint := 0::bigint;
+  scanned bigint := 0::bigint;
 begin
   free := array[]::bigint[];
   groups := array[]::text[];
   shares := array[]::integer[];
-  unjudged := array[]::bigint[];
+  unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unjudged
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
       select distinct l.id
       from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
       order by l.id desc
     ) lane
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
       select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
         j.lease_until is not null as runs,
-        j.linked and j.turn is not null and j.children is null as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
@@ -11376,23 +11614,23 @@ begin
       busy := busy || ready.key;
       continue;
     end if;
-    looked_at := looked_at + 1;
-    if ready.unjudged then
-      unjudged := unjudged || ready.id;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
     elsif ready.group_key is null then
       free := free || ready.id;
       found := found + 1;
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
       passed := passed + 1;
     else
-      place := array_position(keys, ready.key);
-      if place is null and pg_try_advisory_xact_lock(ready.key) then
+      idx := array_position(keys, ready.key);
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
         shares := shares || 1;
         found := found + 1;
-      elsif shares[place] < target.group_limit then
-        shares[place] := shares[place] + 1;
+      elsif shares[idx] < target.group_limit then
+        shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
         -- It has its share, or another claim is looking at it just now.
@@ -11400,10 +11638,10 @@ begin
       end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= most_groups
-      or looked_at >= n::bigint + 5000;
+      or cardinality(groups) >= max_groups
+      or scanned >= n::bigint + 5000;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= most_groups;
+  enough := found >= wanted or cardinality(groups) >= max_groups;
 end
 $$;
 
@@ -11413,7 +11651,7 @@ comment on function _scan_candidates is 'What is at the front of a queue, for a 
 --
 -- Locks:  their rows, skipping those that others hold.
 -- Raises: nothing.
-create or replace function _try_lock_ready(places tid[], n integer, clock timestamptz)
+create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
 returns tid[]
 language plpgsql
 volatile
@@ -11426,7 +11664,7 @@ as $$
 begin
   return array(
     select x.ctid
-    from unnest(places) u (ctid)
+    from unnest(ctids) u (ctid)
     cross join lateral (
       select y.ctid
       from job y
@@ -11481,7 +11719,8 @@ begin
     coalesce(q.max_running, q.rate_limit) is not null as limited,
     exists (
       select from lane l
-      where l.id between q.id << 16 and (q.id << 16) + 65535 and (l.ordered or l.linked)) as waits
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+        and (l.ordered or l.linked)) as waits
   into target
   from queue q
   where q.name = claim.queue collate "C" and q.current;
@@ -11498,18 +11737,20 @@ begin
     end if;
   end if;
 
-  if n > 0 and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05 then
+  if n > 0
+    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
+  then
     perform _maintain_queue(target.id);
     clock := _now();
     -- A schedule may have made the queue's first job with a group.
     target.waits := target.waits or exists (
       select from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535 and l.ordered);
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
   end if;
 
   if target.waits then
     select bool_or(l.ordered), bool_or(l.linked) into ordered, linked
-    from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
+    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
@@ -11539,12 +11780,10 @@ begin
       from (
         select distinct l.id
         from lane l
-        where l.id between target.id << 16 and (target.id << 16) + 65535
+        where l.id between _first_lane(target.id) and _last_lane(target.id)
         order by l.id desc
       ) lane
-      left join lateral (
-        select k.head, k.head_id from mark k where k.lane_id = lane.id order by k.seq desc limit 1
-      ) m on m.head <= clock
+      left join _watermark(lane.id) m on m.head <= clock
       cross join lateral (
         select r.ctid
         from job r
@@ -11571,7 +11810,7 @@ begin
       c.max_attempts,
       case when c.settings = target.version then target.max_attempts
         else (select q.max_attempts from queue q where q.version = c.settings) end),
-    ((c.lane_id & 65535) - 32768)::integer, null::text, c.run_at, c.enqueued_at, c.lease_until,
+    _priority_of(c.lane_id), null::text, c.run_at, c.enqueued_at, c.lease_until,
     clock, c.last_error, c.parent_id, nullif(c.children, 0)
   from claimed c
   order by c.lane_id desc, c.run_at, c.id;
@@ -11610,24 +11849,25 @@ declare
 begin
   -- Claims nothing, but checks the arguments.
   perform claim(queue, worker, 0, visibility_timeout);
+  visibility_timeout := _fixed_interval(visibility_timeout);
   if n > 0 then
     if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
       perform _maintain_queue(target.id);
     end if;
     linked := exists (
       select from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535 and l.linked);
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.linked);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
     if num_nonnulls(target.max_running, target.rate_limit) > 0 then
       return query
       select *
-      from _claim_limited(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
     else
       return query
       select *
-      from _claim_grouped(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
     end if;
   end if;
 end
@@ -11664,9 +11904,7 @@ begin
   return least(_next_due(target), (
     select min(first_job.run_at)
     from lane l
-    left join lateral (
-      select k.head, k.head_id from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.head <= clock
+    left join _watermark(l.id) m on m.head <= clock
     cross join lateral (
       select j.run_at
       from job j
@@ -11675,11 +11913,13 @@ begin
         and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and j.run_at < 'infinity'
         and j.lease_until is null
-        and (j.turn is distinct from 1 or j.run_at > clock or not _blocked_in_group(j))
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
       order by j.run_at, j.id
       limit 1
     ) first_job
-    where l.id between target.id << 16 and (target.id << 16) + 65535
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
       and not target.paused
   ));
 end

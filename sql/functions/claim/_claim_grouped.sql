@@ -32,10 +32,9 @@ declare
   clock timestamptz := _now();
   target constant queue := _find_queue(queue);
   front record;
-  next_ones tid[];
-  singles bigint[];
-  run_of text;
-  judged boolean;
+  candidates tid[];
+  ungrouped bigint[];
+  evaluated boolean;
   taken bigint;
   short boolean;
   again boolean;
@@ -48,32 +47,26 @@ begin
   tail := _queue_tail(target.id, clock);
 
   front := _scan_candidates(target, n, together, round);
-  judged := cardinality(front.unjudged) > 0 and _evaluate_deps(front.unjudged[:1000]) > 0;
+  evaluated := cardinality(front.unevaluated) > 0 and _evaluate_deps(front.unevaluated[:1000]) > 0;
   if linked then
     perform _evaluate_group_heads(target, front.groups);
   end if;
   -- test point: grouped claim clock
   clock := _now();
-  next_ones := case target.group_limit
+  candidates := case target.group_limit
     when 1 then _first_in_groups(target, front.groups, tail, clock)
     else _next_in_groups(
       target, front.groups, case when front.enough then front.shares end, tail, clock, null)
   end;
   if round > 2 or target.group_limit > 1 then
     -- There may be more than n: others held what was found, or a group has several.
-    next_ones := _order_candidates(front.free, next_ones, target.group_limit = 1);
-    singles := front.free;
+    candidates := _order_candidates(front.free, candidates, target.group_limit = 1);
+    ungrouped := front.free;
     front.free := '{}';
   end if;
-  if together and cardinality(next_ones) > 0 then
-    next_ones := _try_lock_ready(next_ones, 1, clock);
-    run_of := (select x.group_key from job x where x.ctid = next_ones[1]);
-    if run_of is not null then
-      next_ones := _lock_group_batch(target, run_of, tail, n);
-      clock := _now();
-    else
-      next_ones := _order_candidates(singles, '{}', true);
-    end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
   end if;
   -- test point: grouped claim update
   return query
@@ -99,7 +92,7 @@ begin
         for update skip locked
       ) || array(
         select x.ctid
-        from unnest(next_ones) u (ctid)
+        from unnest(candidates) u (ctid)
         cross join lateral (
           select y.ctid
           from job y
@@ -132,7 +125,7 @@ begin
   get diagnostics taken = row_count;
   -- Of groups that were counted on, others may just have taken the next job.
   short := taken < case when together or front.enough then 1 else n end;
-  again := short and (judged or front.enough);
+  again := short and (evaluated or front.enough);
   if short and (round > 3 or not again) or front.passed > 200 then
     again := _park_group_backlog(target, 1000) and short or again;
   end if;

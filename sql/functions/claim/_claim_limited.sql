@@ -35,7 +35,7 @@ begin
   return query
   with claimed as materialized (
     select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
-  ), noted as (
+  ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
       state.counted_until || date_bin(

@@ -17,30 +17,30 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  judged bigint[];
-  next_ones bigint[];
+  evaluated bigint[];
+  candidates bigint[];
 begin
   for round in 1..10 loop
-    next_ones := array(
+    candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued()), (_turn_unparked())) line (turn)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
       cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unjudged
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
-          and j.turn = line.turn
+          and j.turn = state.turn
           and j.turn <> _turn_holds_slot()
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id
         limit target.group_limit + 10
       ) x
-      where x.unjudged);
-    exit when next_ones in ('{}', judged);
-    perform _evaluate_deps(next_ones);
-    judged := next_ones;
+      where x.unevaluated);
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
   end loop;
 end
 $$;

@@ -19,15 +19,15 @@ as $$
 declare
   clock constant timestamptz := _now();
   reach bigint := n::bigint + 10;
-  next_ones bigint[];
+  candidates bigint[];
   ready bigint;
 begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
   end if;
   loop
-    select array_agg(r.id) filter (where r.unjudged), count(*) filter (where not r.unjudged)
-    into next_ones, ready
+    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    into candidates, ready
     from (
       select distinct l.id
       from lane l
@@ -37,7 +37,7 @@ begin
     left join _watermark(lane.id) m on m.head <= clock
     cross join lateral (
       select j.id,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
@@ -47,7 +47,7 @@ begin
       order by j.run_at, j.id
       limit reach
     ) r;
-    exit when next_ones is null or ready + _evaluate_deps(next_ones) >= n or reach >= 1000;
+    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
     reach := least(10 * reach, 1000);
   end loop;
 end

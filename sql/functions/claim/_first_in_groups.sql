@@ -21,7 +21,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  line constant tid[] := array(
+  heads constant tid[] := array(
     select
       case when not exists (
           select from job j
@@ -59,11 +59,11 @@ declare
       ) end
     from unnest(groups) g (key));
 begin
-  if array_position(line, null) is null then
-    return line;
+  if array_position(heads, null) is null then
+    return heads;
   end if;
-  return array_remove(line, null) || _next_in_groups(
-    target, array(select u.key from unnest(groups, line) u (key, first) where u.first is null),
+  return array_remove(heads, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
     null, tail, clock, null);
 end
 $$;

@@ -19,29 +19,28 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  run tid[];
+  batch tid[];
   locked tid[];
 begin
-  -- Those behind the first one may have been put aside.
-  perform _unpark_group_jobs(array(
-    select row(0, target.id, null, group_key, true)::loose_end
-    from generate_series(2, least(n, 10000))));
-  run := _next_in_groups(
+  -- The jobs after the first may be parked.
+  perform _unpark_group_jobs(
+    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
+  batch := _next_in_groups(
     target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
   if target.group_limit > 1 then
     -- The first ones may be due later, and leave a place to others.
-    run := run[(
-      select min(u.place)
-      from unnest(run) with ordinality u (ctid, place)
+    batch := batch[(
+      select min(u.idx)
+      from unnest(batch) with ordinality u (ctid, idx)
       where u.ctid is not null):];
   end if;
-  run := run[:least(n, coalesce(array_position(run, null) - 1, n))];
+  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- None may come before one that somebody else holds.
-  locked := _try_lock_ready(run, n, _now());
-  return run[:coalesce((
-    select min(u.place) - 1
-    from unnest(run) with ordinality u (ctid, place)
-    where u.ctid is distinct from locked[u.place]), n)];
+  locked := _try_lock_ready(batch, n, _now());
+  return batch[:coalesce((
+    select min(u.idx) - 1
+    from unnest(batch) with ordinality u (ctid, idx)
+    where u.ctid is distinct from locked[u.idx]), n)];
 end
 $$;
 

@@ -28,8 +28,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  line constant tid[] := array(
-    select case when line.ready then line.ctid end
+  heads constant tid[] := array(
+    select case when heads.ready then heads.ctid end
     from unnest(groups, shares) g (key, share)
     cross join lateral (
       select case when count(*) < target.group_limit
@@ -49,7 +49,7 @@ declare
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
-    ) places
+    ) slots
     cross join lateral (
       select first.ctid, first.ready
       from (
@@ -108,13 +108,13 @@ declare
           )
         ) l
         order by l.begun desc, l.due, l.id
-        limit places.free
+        limit slots.free
       ) first
       where first.ready or run is not null
       limit g.share
-    ) line);
+    ) heads);
 begin
-  return line;
+  return heads;
 end
 $$;
 

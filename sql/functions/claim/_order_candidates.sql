@@ -4,7 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The first one of a group has the place of the group's highest, and so on.
-create or replace function _order_candidates(free bigint[], next_ones tid[], one_of_each boolean)
+create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
 returns tid[]
 language plpgsql
 stable
@@ -15,25 +15,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if one_of_each then
+  if one_per_group then
     return array(
       select x.ctid
       from job x
-      where x.ctid = any (next_ones || array(
+      where x.ctid = any (candidates || array(
         select y.ctid from job y where y.id = any (free) and y.group_key is null))
       order by x.lane_id desc, x.run_at, x.id);
   end if;
   return array(
     with candidate as (
-      select x.ctid, '' as key, 0::bigint as place, x.lane_id, x.run_at, x.id
+      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
       from job x where x.id = any (free) and x.group_key is null
       union all
-      select u.ctid, concat('of ', x.group_key), u.place, x.lane_id, x.run_at, x.id
-      from unnest(next_ones) with ordinality u (ctid, place)
+      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
+      from unnest(candidates) with ordinality u (ctid, idx)
       cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
     ), ranked as (
       select c.*,
-        row_number() over (partition by c.key order by c.place, c.lane_id desc, c.run_at, c.id)
+        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
           as turn,
         row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
       from candidate c

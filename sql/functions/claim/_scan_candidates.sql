@@ -16,7 +16,7 @@ create or replace function _scan_candidates(
   out free bigint[],
   out groups text[],
   out shares integer[],
-  out unjudged bigint[],
+  out unevaluated bigint[],
   out passed integer,
   out enough boolean
 )
@@ -32,22 +32,22 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  most_groups constant bigint := case when together then 1 + 100 * further
+  max_groups constant bigint := case when together then 1 + 100 * further
     else 250 + 250 * further end;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
-  place integer;
+  idx integer;
   found bigint := 0::bigint;
-  looked_at bigint := 0::bigint;
+  scanned bigint := 0::bigint;
 begin
   free := array[]::bigint[];
   groups := array[]::text[];
   shares := array[]::integer[];
-  unjudged := array[]::bigint[];
+  unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unjudged
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
       select distinct l.id
       from lane l
@@ -58,7 +58,7 @@ begin
     cross join lateral (
       select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
         j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unjudged
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
@@ -74,23 +74,23 @@ begin
       busy := busy || ready.key;
       continue;
     end if;
-    looked_at := looked_at + 1;
-    if ready.unjudged then
-      unjudged := unjudged || ready.id;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
     elsif ready.group_key is null then
       free := free || ready.id;
       found := found + 1;
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
       passed := passed + 1;
     else
-      place := array_position(keys, ready.key);
-      if place is null and pg_try_advisory_xact_lock(ready.key) then
+      idx := array_position(keys, ready.key);
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
         shares := shares || 1;
         found := found + 1;
-      elsif shares[place] < target.group_limit then
-        shares[place] := shares[place] + 1;
+      elsif shares[idx] < target.group_limit then
+        shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
         -- It has its share, or another claim is looking at it just now.
@@ -98,10 +98,10 @@ begin
       end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= most_groups
-      or looked_at >= n::bigint + 5000;
+      or cardinality(groups) >= max_groups
+      or scanned >= n::bigint + 5000;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= most_groups;
+  enough := found >= wanted or cardinality(groups) >= max_groups;
 end
 $$;
 

@@ -2,7 +2,7 @@
 --
 -- Locks:  their rows, skipping those that others hold.
 -- Raises: nothing.
-create or replace function _try_lock_ready(places tid[], n integer, clock timestamptz)
+create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
 returns tid[]
 language plpgsql
 volatile
@@ -15,7 +15,7 @@ as $$
 begin
   return array(
     select x.ctid
-    from unnest(places) u (ctid)
+    from unnest(ctids) u (ctid)
     cross join lateral (
       select y.ctid
       from job y

@@ -37,7 +37,8 @@ begin
     coalesce(q.max_running, q.rate_limit) is not null as limited,
     exists (
       select from lane l
-      where l.id between _first_lane(q.id) and _last_lane(q.id) and (l.ordered or l.linked)) as waits
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+        and (l.ordered or l.linked)) as waits
   into target
   from queue q
   where q.name = claim.queue collate "C" and q.current;
@@ -54,7 +55,9 @@ begin
     end if;
   end if;
 
-  if n > 0 and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05 then
+  if n > 0
+    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
+  then
     perform _maintain_queue(target.id);
     clock := _now();
     -- A schedule may have made the queue's first job with a group.

@@ -24,6 +24,7 @@ declare
 begin
   -- Claims nothing, but checks the arguments.
   perform claim(queue, worker, 0, visibility_timeout);
+  visibility_timeout := _fixed_interval(visibility_timeout);
   if n > 0 then
     if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
       perform _maintain_queue(target.id);
@@ -37,11 +38,11 @@ begin
     if num_nonnulls(target.max_running, target.rate_limit) > 0 then
       return query
       select *
-      from _claim_limited(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
     else
       return query
       select *
-      from _claim_grouped(queue, worker, n, _fixed_interval(visibility_timeout), linked, together => true);
+      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
     end if;
   end if;
 end

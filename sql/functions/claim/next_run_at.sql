@@ -33,7 +33,9 @@ begin
         and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and j.run_at < 'infinity'
         and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot() or j.run_at > clock or not _blocked_in_group(j))
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
       order by j.run_at, j.id
       limit 1
     ) first_job

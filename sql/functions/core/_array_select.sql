@@ -3,18 +3,18 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _array_select(elements anyarray, places bigint[])
+create or replace function _array_select(elements anyarray, indexes bigint[])
 returns anyarray
 language plpgsql
 immutable
 set search_path from current
 as $$
 begin
-  if num_nulls(elements, places) > 0 then
+  if num_nulls(elements, indexes) > 0 then
     return elements;
   end if;
   return array(
-    select elements[p.place] from unnest(places) with ordinality p (place, n) order by p.n);
+    select elements[p.idx] from unnest(indexes) with ordinality p (idx, n) order by p.n);
 end
 $$;
 

@@ -52,16 +52,17 @@ begin
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
-    case when u.id = ids[1] and not o.ours and _defer_link_flag(o.id) then true end
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
-        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as ours
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
     from unnest(others) a (id)
     offset 0
   ) o
   cross join unnest(ids) u (id);
   perform _flag_linked(array(
-    select j.id from job j where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+    select j.id from job j
+    where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
 end
 $$;
 

@@ -20,8 +20,9 @@ declare
   parent record;
 begin
   loop
-    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id, _written_by_this_xact(j.xmin) as ours,
-      j.turn is not null and _needs_evaluation(j.linked, j.children) as marked
+    select j.id, j.lane_id, coalesce(j.tree_id, j.id) as tree_id,
+      _written_by_this_xact(j.xmin) as own_row,
+      j.turn is not null and _needs_evaluation(j.linked, j.children) as flagged
     into parent
     from job j where j.id = _attach_children.parent_id
     for key share;
@@ -39,9 +40,9 @@ begin
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select parent.id, u.id, true,
-    case when u.id = ids[1] and not parent.ours and _defer_link_flag(parent.id) then true end
+    case when u.id = ids[1] and not parent.own_row and _defer_link_flag(parent.id) then true end
   from unnest(ids) u (id);
-  if parent.ours and parent.marked is not true then
+  if parent.own_row and parent.flagged is not true then
     perform _flag_linked(array[parent.id]);
   end if;
 end

@@ -29,8 +29,8 @@ declare
 begin
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)] then coalesce(j.turn, _turn_queued())
-      else j.turn end,
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+      then coalesce(j.turn, _turn_queued()) else j.turn end,
     children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
       else coalesce(j.children, 0) end
   where j.id = any (alive)

@@ -23,7 +23,7 @@ as $$
 declare
   waiting bigint[];
   others bigint[];
-  ends loose_end[];
+  items loose_end[];
 begin
   select array_agg(j.id), array_agg(o.id) into waiting, others
   from (
@@ -64,11 +64,11 @@ begin
       resume_at = coalesce(j.resume_at, j.run_at),
       run_at = 'infinity'
     where j.id = any (waiting)
-    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as loose
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(h.loose) filter (where (h.loose).job_id > 0) into ends from held h;
-  if ends is not null then
-    perform _unpark_group_jobs(ends);
+  select array_agg(h.item) filter (where (h.item).job_id > 0) into items from held h;
+  if items is not null then
+    perform _unpark_group_jobs(items);
   end if;
 end
 $$;

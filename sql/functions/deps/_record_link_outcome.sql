@@ -24,22 +24,24 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  concerned bigint;
+  affected bigint;
 begin
-  with noted as (
+  with recorded as (
     update link l
     set outcome = _record_link_outcome.outcome,
       result = results[width_bucket(l.on_id, ids)],
       error = left(errors[width_bucket(l.on_id, ids)], 8192)
-    where l.on_id = any (ids) and l.on_id > 0 and (l.child or _record_link_outcome.outcome <> 'acked')
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      and (l.child or _record_link_outcome.outcome <> 'acked')
     returning l.job_id
-  ), concerns as (
-    select n.job_id from noted n
+  ), dependents as (
+    select n.job_id from recorded n
     union
     select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
   )
-  select count(*) into concerned
-  from concerns w
+  select count(*) into affected
+  from dependents w
   cross join lateral (
     select from job j
     where j.id = w.job_id
@@ -47,7 +49,7 @@ begin
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
   ) j;
-  if concerned > 0 then
+  if affected > 0 then
     perform _unpark_dependents(ids);
   end if;
   if _record_link_outcome.outcome <> 'acked'
@@ -55,8 +57,8 @@ begin
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
-    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.place], 8192)
-    from unnest(ids) with ordinality u (id, place)
+    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
     on conflict do nothing;
   end if;
 end

@@ -22,32 +22,33 @@ declare
     where l.job_id = any (array(select a.id from unnest(acked) a))
       and l.child
       and l.outcome is null);
-  one job;
+  acked_job job;
   ended job[] := array[]::job[];
-  ends loose_end[] := array[]::loose_end[];
+  items loose_end[] := array[]::loose_end[];
 begin
   if cardinality(parents) = 0 then
     return acked;
   end if;
-  foreach one in array acked loop
-    if one.id <> all (parents) then
-      ended := ended || one;
+  foreach acked_job in array acked loop
+    if acked_job.id <> all (parents) then
+      ended := ended || acked_job;
       continue;
     end if;
-    ends := ends || _cleanup_item(one.id, one.lane_id, null, one.group_key, one.awaited);
-    one.resume_at := coalesce(one.resume_at, one.run_at);
-    one.run_at := _register_producer(one.lane_id);
-    one.turn := _turn_unparked();
-    one.linked := true;
-    one.children := null;
-    one.awaited := null;
-    one.lease_until := null;
-    one.worker := null;
-    one.last_error := null;
-    one.attempt := 0;
-    insert into job overriding system value values (one.*);
+    items := items || _cleanup_item(
+      acked_job.id, acked_job.lane_id, null, acked_job.group_key, acked_job.awaited);
+    acked_job.resume_at := coalesce(acked_job.resume_at, acked_job.run_at);
+    acked_job.run_at := _register_producer(acked_job.lane_id);
+    acked_job.turn := _turn_unparked();
+    acked_job.linked := true;
+    acked_job.children := null;
+    acked_job.awaited := null;
+    acked_job.lease_until := null;
+    acked_job.worker := null;
+    acked_job.last_error := null;
+    acked_job.attempt := 0;
+    insert into job overriding system value values (acked_job.*);
   end loop;
-  perform _unpark_group_jobs(ends);
+  perform _unpark_group_jobs(items);
   perform _park_dependents(parents);
   return ended;
 end

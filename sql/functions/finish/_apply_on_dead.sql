@@ -16,31 +16,31 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  victim job;
-  lost bigint;
+  dependent job;
+  failed_id bigint;
 begin
-  for victim in
+  for dependent in
     select j.* from job j
     where j.id = any (ids) and j.linked and not _is_parked(j.turn) and j.lease_until is null
     order by j.id
     for update skip locked
   loop
-    lost := _failed_dependency(victim.id, victim.on_dead);
-    continue when lost is null or _has_unmet_deps(victim.id, 'run');
-    victim.last_error := format('job %s did not succeed', lost);
-    if victim.on_dead = 'hold' then
+    failed_id := _failed_dependency(dependent.id, dependent.on_dead);
+    continue when failed_id is null or _has_unmet_deps(dependent.id, 'run');
+    dependent.last_error := format('job %s did not succeed', failed_id);
+    if dependent.on_dead = 'hold' then
       update job j
       set turn = _turn_queued(),
-        waits_for = lost,
+        waits_for = failed_id,
         resume_at = coalesce(j.resume_at, j.run_at),
         run_at = 'infinity',
-        last_error = victim.last_error
-      where j.id = victim.id;
-      perform _unpark_group_jobs(array[
-        _cleanup_item(victim.id, victim.lane_id, null, victim.group_key, victim.awaited)]);
+        last_error = dependent.last_error
+      where j.id = dependent.id;
+      perform _unpark_group_jobs(array[_cleanup_item(
+        dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
-      delete from job j where j.id = victim.id;
-      perform _finish_jobs(array[victim], 'cancelled');
+      delete from job j where j.id = dependent.id;
+      perform _finish_jobs(array[dependent], 'cancelled');
     end if;
   end loop;
 end

@@ -20,50 +20,50 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  boxes bigint[] := array[]::bigint[];
-  box bigint;
-  buried bigint := 0::bigint;
+  dlq_ids bigint[] := array[]::bigint[];
+  dlq_id bigint;
+  moved bigint := 0::bigint;
 begin
-  for box in
-    select distinct x.box
+  for dlq_id in
+    select distinct x.dlq_id
     from (
       select (
         select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
-      ) as box
+      ) as dlq_id
       from job j where j.id = any (ids)
     ) x
-    where x.box is not null
+    where x.dlq_id is not null
     order by 1
   loop
-    perform _register_producer(_lane_id(box));
+    perform _register_producer(_lane_id(dlq_id));
     if exists (
       select from queue q
-      where q.id = box and q.current and q.policy not in ('standard', 'short'))
+      where q.id = dlq_id and q.current and q.policy not in ('standard', 'short'))
     then
-      perform _add_lane(_lane_id(box), ordered => true);
+      perform _add_lane(_lane_id(dlq_id), ordered => true);
     end if;
-    boxes := boxes || box;
+    dlq_ids := dlq_ids || dlq_id;
   end loop;
-  if cardinality(boxes) = 0 then
-    return _move_to_dead(ids, reason, errors, boxes);
+  if cardinality(dlq_ids) = 0 then
+    return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
   begin
-    buried := _move_to_dead(ids, reason, errors, boxes);
+    moved := _move_to_dead(ids, reason, errors, dlq_ids);
   exception when program_limit_exceeded then
     -- Which of them it is, only trying tells.
     if cardinality(ids) = 1 then
       return _move_to_dead(ids, reason, errors, array[]::bigint[]);
     end if;
     for i in 1..cardinality(ids) loop
-      buried := buried + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
     end loop;
-    return buried;
+    return moved;
   end;
-  foreach box in array boxes loop
-    perform _notify_if_idle(box);
+  foreach dlq_id in array dlq_ids loop
+    perform _notify_if_idle(dlq_id);
   end loop;
-  return buried;
+  return moved;
 end
 $$;
 

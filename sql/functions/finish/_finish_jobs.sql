@@ -23,24 +23,37 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  ends loose_end[];
+  items loose_end[];
   linked boolean;
-  gone bigint[];
+  pending bigint[];
+  linked_ids bigint[];
+  ended_ids bigint[];
+  ended_results jsonb[];
 begin
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
     bool_or(num_nonnulls(e.linked, e.parent_id) > 0)
-  into ends, linked
+  into items, linked
   from unnest(ended) e;
   if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
-    ended := _finish_links(ended, outcome, ids, results);
-    gone := array(select e.id from unnest(ended) e order by e.id);
-    ends := array(
-      select l from unnest(ends) l where l.job_id = gone[width_bucket(l.job_id, gone)]);
+    pending := _pending_link_flags();
+    if outcome = 'acked'
+      and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
+    then
+      ended := _requeue_parents(ended);
+    end if;
+    select
+      array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
+        filter (where e.dedup_key is not null or e.awaited),
+      array_agg(e.id) filter (where e.linked or e.id = any (pending)),
+      array_agg(e.id order by e.id),
+      array_agg(results[width_bucket(e.id, ids)] order by e.id)
+    into items, linked_ids, ended_ids, ended_results
+    from unnest(ended) e;
   end if;
-  if cardinality(ends) > 0 then
-    perform _release_keys_and_slots(ends, undone => outcome = 'cancelled');
+  if num_nonnulls(items, ended_ids) > 0 then
+    perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
   end if;
 
   insert into done_job (

@@ -12,7 +12,7 @@ create or replace function _move_to_dead(
   ids bigint[],
   reason text,
   errors text[],
-  boxes bigint[]
+  dlq_ids bigint[]
 )
 returns bigint
 language plpgsql
@@ -26,11 +26,11 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  family constant bigint[] := _subtree_ids(ids);
+  subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
-  last_words text[];
-  posted bigint[];
-  ends loose_end[];
+  last_errors text[];
+  forwarded bigint[];
+  items loose_end[];
 begin
   with removed as (
     delete from job j where j.id = any (ids)
@@ -39,16 +39,16 @@ begin
       from queue q
       where q.id = _queue_of(j.lane_id)
         and q.current
-        and q.dead_letter_queue_id = any (boxes)
+        and q.dead_letter_queue_id = any (dlq_ids)
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as box, j.group_key is not null and exists (
+    ) as dlq_id, j.group_key is not null and exists (
       select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
     ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
     )
-    select _lane_id(r.box), clock, clock, q.version, case when q.grouped then _turn_queued() end,
+    select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
       case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
       jsonb_build_object(
         'schema', 'pgq_sql.dead-letter.v1',
@@ -65,9 +65,9 @@ begin
     cross join lateral (
       select v.version, v.expires_in, v.keep_done,
         v.policy not in ('standard', 'short') as grouped
-      from queue v where v.id = r.box and v.current offset 0
+      from queue v where v.id = r.dlq_id and v.current offset 0
     ) q
-  ), graves as (
+  ), dead_rows as (
     insert into dead_job (
       id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, worker, expires_at,
       expires_in, keep_done, redrives, dedup_key, group_key, linked, parent_id, tree_id, on_dead,
@@ -82,24 +82,22 @@ begin
       r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload, _move_to_dead.reason,
       r.error, clock, r.blocks
     from removed r
-    where r.box is null
+    where r.dlq_id is null
   )
   select
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
-    array_agg(r.id) filter (where r.box is not null and r.linked),
+    array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
-        case when r.box is not null or not r.blocks then r.group_key end, r.awaited))
+        case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited)
-  into gone, last_words, posted, ends
+  into gone, last_errors, forwarded, items
   from removed r;
-  perform _release_keys_and_slots(ends);
-  perform _delete_links(posted);
-  perform _record_link_outcome(gone, 'dead', errors => last_words);
-  if cardinality(family) > cardinality(gone) then
+  perform _clean_up_jobs('dead', items, forwarded, gone, errors => last_errors);
+  if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
-      select j.id from job j where j.id = any (family) order by j.id for update skip locked
+      select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
     ), 'parent died');
   end if;
   return coalesce(cardinality(gone), 0)::bigint;

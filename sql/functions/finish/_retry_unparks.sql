@@ -11,7 +11,7 @@ set search_path from current
 set jit = off
 as $$
 declare
-  ends loose_end[];
+  items loose_end[];
   ended bigint[];
 begin
   with taken as (
@@ -25,15 +25,16 @@ begin
     returning p.group_key, p.job_id
   )
   select
-    array_agg(row(0, _retry_unparks.queue_id, null, t.group_key, true)::loose_end)
+    array_agg(_slot_item(_retry_unparks.queue_id, t.group_key))
       filter (where t.group_key is not null),
     array_agg(t.job_id) filter (where t.job_id is not null)
-  into ends, ended
+  into items, ended
   from taken t;
   if ended is not null then
     perform _unpark_dependents(ended);
   end if;
-  return coalesce(cardinality(ended), 0) + case when ends is null then 0 else _unpark_group_jobs(ends) end;
+  return coalesce(cardinality(ended), 0)
+    + case when items is null then 0 else _unpark_group_jobs(items) end;
 end
 $$;
 

@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _blocked_in_group(given_back job)
+create or replace function _blocked_in_group(holder job)
 returns boolean
 language plpgsql
 stable
@@ -16,16 +16,16 @@ as $$
 begin
   return exists (
     select from job j
-    where _queue_of(j.lane_id) = _queue_of(given_back.lane_id)
-      and j.group_key = given_back.group_key
+    where _queue_of(j.lane_id) = _queue_of(holder.lane_id)
+      and j.group_key = holder.group_key
       and j.turn = _turn_holds_slot()
       and j.run_at > _now()
       and (coalesce(j.resume_at, j.run_at), j.id)
-        < (coalesce(given_back.resume_at, given_back.run_at), given_back.id)
+        < (coalesce(holder.resume_at, holder.run_at), holder.id)
     offset 0
   ) or exists (
     select from dead_job d
-    where d.queue_id = _queue_of(given_back.lane_id) and d.group_key = given_back.group_key and d.blocks
+    where d.queue_id = _queue_of(holder.lane_id) and d.group_key = holder.group_key and d.blocks
     offset 0
   );
 end

@@ -17,11 +17,13 @@ set jit = off
 as $$
 begin
   insert into passed_over (queue_id, group_key)
-  with recursive line (key) as (
+  with recursive group_keys (key) as (
     (
       select j.group_key
       from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key is not null and j.turn <> _turn_holds_slot()
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
@@ -29,18 +31,22 @@ begin
     select (
       select j.group_key
       from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key > l.key and j.turn <> _turn_holds_slot()
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
       order by j.group_key
       limit 1
     )
-    from line l
+    from group_keys l
     where l.key is not null
   )
   select target.id, l.key
-  from line l
+  from group_keys l
   where exists (
       select from job j
-      where _queue_of(j.lane_id) = target.id and j.group_key = l.key and j.turn = _turn_parked_group()
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = l.key
+        and j.turn = _turn_parked_group()
       offset 0)
     and _free_slots(target, l.key) > 0
   limit n;

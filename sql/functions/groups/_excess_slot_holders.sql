@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _excess_slot_holders(holders bigint[], places integer)
+create or replace function _excess_slot_holders(holders bigint[], slots integer)
 returns bigint[]
 language plpgsql
 stable
@@ -15,14 +15,14 @@ begin
     select x.id
     from (
       select j.id,
-        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as place,
+        row_number() over (order by coalesce(j.resume_at, j.run_at), j.id) as idx,
         count(j.lease_until)
-          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as run_from_here
+          over (order by coalesce(j.resume_at, j.run_at) desc, j.id desc) as running_from_here
       from job j
       where j.id = any (holders)
     ) x
-    where x.place > places and x.run_from_here = 0
-    order by x.place
+    where x.idx > slots and x.running_from_here = 0
+    order by x.idx
   );
 end
 $$;

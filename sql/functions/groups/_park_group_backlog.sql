@@ -28,76 +28,38 @@ declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
   changed boolean := false;
-  crowded text;
-  many boolean;
+  backlog_key text;
+  large boolean;
   blocked boolean;
   holders bigint[];
-  surplus bigint[];
+  excess bigint[];
   locked bigint;
-  unsure integer := 0;
+  contended integer := 0;
   free loose_end[] := array[]::loose_end[];
 begin
-  for crowded, many in
-    select g.key, g.ready >= 100
-    from (
-      select r.group_key collate "C" as key, count(*) as ready, bool_or(r.turn <> _turn_holds_slot()) as new_ones
-      from (select distinct l.id from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select lane.id as lane_id, j.run_at, j.group_key, j.turn
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-        order by j.run_at, j.id
-        limit n
-      ) r
-      where not _is_parked(r.turn)
-      group by 1
-      order by max(r.lane_id) desc, min(r.run_at)
-    ) g
-    where g.ready > target.group_limit
-      or exists (
-        select from job h
-        where _queue_of(h.lane_id) = target.id
-          and h.group_key = g.key
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-          and (g.new_ones or h.lease_until is not null or h.run_at > clock)
-        offset 0)
-      or exists (
-        select from dead_job d
-        where d.queue_id = target.id and d.group_key = g.key and d.blocks
-        offset 0)
-      or g.new_ones and exists (
-        select from job w
-        where _queue_of(w.lane_id) = target.id and w.group_key = g.key and w.turn = _turn_parked_group()
-        offset 0)
-    limit 250
+  for backlog_key, large in
+    select * from _backlogged_groups(target, n, tail, clock)
   loop
-    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, crowded));
+    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
     holders := array(
       select h.id
       from job h
       where _queue_of(h.lane_id) = target.id
-        and h.group_key = crowded
+        and h.group_key = backlog_key
         and h.turn = _turn_holds_slot()
         and h.run_at >= tail);
     perform
     from dead_job d
-    where d.queue_id = target.id and d.group_key = crowded and d.blocks
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
     blocked := found;
-    surplus := case when blocked then holders
-      when cardinality(holders) > target.group_limit then _excess_slot_holders(holders, target.group_limit) end;
+    excess := case when blocked then holders
+      when cardinality(holders) > target.group_limit
+        then _excess_slot_holders(holders, target.group_limit) end;
     if not blocked then
       if cardinality(holders) < target.group_limit then
-        free := free || array(
-          select row(0, target.id, null, crowded, true)::loose_end
-          from generate_series(cardinality(holders) + 1, target.group_limit));
+        free := free || array_fill(
+          _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
         continue;
       end if;
       -- test point: flag slot holders
@@ -107,52 +69,20 @@ begin
         select x.id
         from job x
         where x.id = any (holders)
-          and (x.id = any (surplus)) is not true
+          and (x.id = any (excess)) is not true
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
-      if locked < cardinality(holders) - coalesce(cardinality(surplus), 0) then
+      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
         -- Many would hide other groups from claims. Somebody looks at this one in a second.
-        unsure := unsure + 1;
-        continue when not many and unsure < 100;
-        insert into passed_over (queue_id, group_key) values (target.id, crowded);
+        contended := contended + 1;
+        continue when not large and contended < 100;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
     end if;
-    -- test point: park group jobs
-    update job j
-    set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
-    where j.id = any (array(
-        select x.id
-        from job x
-        where _queue_of(x.lane_id) = target.id
-          and x.group_key = crowded
-          and x.turn = _turn_queued()
-          and coalesce(x.resume_at, x.run_at) >= tail
-          and coalesce(x.resume_at, x.run_at) <= clock
-          and x.run_at <= clock
-          and x.lease_until is null
-        order by coalesce(x.resume_at, x.run_at), x.id
-        limit n
-        for update skip locked
-      ) || array(
-        select x.id
-        from job x
-        where _queue_of(x.lane_id) = target.id
-          and x.group_key = crowded
-          and x.turn = _turn_unparked()
-          and x.run_at <= clock
-          and x.lease_until is null
-        for update skip locked
-      ) || array(
-        select x.id
-        from job x
-        where x.id = any (surplus)
-          and x.turn = _turn_holds_slot()
-          and x.run_at <= clock
-          and x.lease_until is null
-        for update skip locked
-      ));
-    changed := changed or found;
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+    end if;
   end loop;
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;

@@ -12,7 +12,7 @@
 --         be all there is, its group is written down for the next claims (_retry_unparks).
 --         Expired ones are passed over for good: a sweep buries them.
 --         As many go as have ended, or as there are free places: the limit may have been raised.
-create or replace function _unpark_group_jobs(ends loose_end[])
+create or replace function _unpark_group_jobs(items loose_end[])
 returns bigint
 language plpgsql
 volatile
@@ -26,24 +26,24 @@ declare
   clock constant timestamptz := _now();
   queue_ids bigint[];
   keys text[];
-  places bigint[];
+  slots bigint[];
   ids bigint[];
   stamp timestamptz;
 begin
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case when q.group_limit = 1 then g.ended
       else greatest(g.ended, _free_slots(q, g.group_key)) end)
-  into queue_ids, keys, places
+  into queue_ids, keys, slots
   from (
     select e.queue_id, e.group_key, count(*) as ended
-    from unnest(ends) e
+    from unnest(items) e
     where e.awaited and e.group_key is not null
     group by e.queue_id, e.group_key
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
   ids := array(
     select x.id
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
     cross join lateral (
       select j.id
       from job j
@@ -52,15 +52,15 @@ begin
         and j.turn = _turn_parked_group()
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
-      limit g.places
+      limit g.slots
       for no key update skip locked
     ) x
   );
-  if cardinality(ids) < (select sum(p) from unnest(places) p) then
+  if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
-    from unnest(queue_ids, keys, places) g (queue_id, group_key, places)
-    where g.places > (
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
+    where g.slots > (
         select count(*) from job j
         where j.id = any (ids) and j.group_key = g.group_key and _queue_of(j.lane_id) = g.queue_id)
       and exists (

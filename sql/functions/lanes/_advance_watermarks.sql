@@ -29,7 +29,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   lane record;
-  settled timestamptz;
+  horizon timestamptz;
   first_ready record;
 begin
   for lane in
@@ -61,13 +61,13 @@ begin
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
       and (first_job.passed or m.busy)
   loop
-    settled := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
     select j.run_at, j.id into first_ready
     from job j
     where j.lane_id = lane.id
       and j.lane_id > 0
       and (j.run_at, j.id) >= (lane.head, lane.head_id)
-      and j.run_at < settled
+      and j.run_at < horizon
       and j.lease_until is null
       and (j.expires_at is null or j.expires_at > clock)
     order by j.run_at, j.id
@@ -75,7 +75,7 @@ begin
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (
-      lane.id, coalesce(first_ready.run_at, settled), coalesce(first_ready.id, 0), lane.tail,
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
       lane.tail_id, clock,
       coalesce(lane.sweep_at, clock), lane.passed
     );

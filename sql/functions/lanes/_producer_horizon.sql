@@ -18,19 +18,19 @@ set search_path from current
 as $$
 declare
   lane_key constant bigint := _lane_lock_key(lane_id);
-  over constant timestamptz := _time_bucket(_now());
-  slot timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
+  current_bucket constant timestamptz := _time_bucket(_now());
+  bucket timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
 begin
   if pg_try_advisory_lock(lane_key) and pg_advisory_unlock(lane_key) then
-    return greatest(since, over);
+    return greatest(since, current_bucket);
   end if;
   for i in 1..6000 loop
-    exit when slot >= over;
-    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, slot))
-      and pg_advisory_unlock(_bucket_lock_key(lane_id, slot)));
-    slot := slot + interval '100 ms';
+    exit when bucket >= current_bucket;
+    exit when not (pg_try_advisory_lock(_bucket_lock_key(lane_id, bucket))
+      and pg_advisory_unlock(_bucket_lock_key(lane_id, bucket)));
+    bucket := bucket + interval '100 ms';
   end loop;
-  return greatest(since, slot);
+  return greatest(since, bucket);
 end
 $$;
 

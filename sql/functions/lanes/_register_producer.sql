@@ -23,7 +23,7 @@ declare
   lane_key constant bigint := _lane_lock_key(lane_id);
   known constant text := current_setting(_setting_name('lanes'), true);
   clock timestamptz := _now();
-  slot timestamptz;
+  bucket timestamptz;
 begin
   if known like '%,' || lane_key || ',%' then
     return clock;
@@ -32,14 +32,14 @@ begin
     perform _handle_failover();
   end if;
   loop
-    slot := _time_bucket(clock);
+    bucket := _time_bucket(clock);
     -- test point: producer lock
     perform
       pg_advisory_xact_lock_shared(lane_key),
-      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, slot)),
+      pg_advisory_xact_lock_shared(_bucket_lock_key(lane_id, bucket)),
       set_config(_setting_name('lanes'), concat(known, ',', lane_key, ','), true);
     clock := _now();
-    exit when _time_bucket(clock) = slot;
+    exit when _time_bucket(clock) = bucket;
   end loop;
   return clock;
 end

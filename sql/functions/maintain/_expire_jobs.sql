@@ -19,13 +19,13 @@ as $$
 declare
   clock constant timestamptz := _now();
   since timestamptz := to_timestamp(_expiry_cursor(1));
-  bottom_at double precision := _expiry_cursor(2);
+  full_scan_at double precision := _expiry_cursor(2);
   ids bigint[];
   last timestamptz;
 begin
-  if whole or not coalesce(bottom_at - date_part('epoch', clock) between 0 and 60, false) then
+  if whole or not coalesce(full_scan_at - date_part('epoch', clock) between 0 and 60, false) then
     since := '-infinity';
-    bottom_at := date_part('epoch', clock) + 60;
+    full_scan_at := date_part('epoch', clock) + 60;
   end if;
   select array_agg(x.id), max(x.expires_at) into ids, last
   from (
@@ -39,7 +39,7 @@ begin
     else coalesce(last, since) end;
   perform set_config(
     concat('pgq_sql.expired_', 'queue'::regclass::oid),
-    array[date_part('epoch', since), bottom_at]::text, false);
+    array[date_part('epoch', since), full_scan_at]::text, false);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
 end
 $$;

@@ -31,7 +31,8 @@ begin
       from job j
       where j.lane_id = _expired_leases_past_head.lane_id
         and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
+        and (j.run_at, j.id)
+          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
         and j.run_at <= clock
       order by j.run_at, j.id
       limit n

@@ -29,7 +29,7 @@ declare
   clock constant timestamptz := _now();
   before constant double precision := _next_maintenance_at(queue_id);
   until constant double precision := date_part('epoch', clock) + 0.05;
-  tended constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
+  next_at_setting constant text := concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id);
   failed_at constant text := _setting_name(concat('failed_', queue_id));
   target queue;
   failure text;
@@ -37,7 +37,7 @@ begin
   if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
     perform _handle_failover();
   end if;
-  perform set_config(tended, until::text, false);
+  perform set_config(next_at_setting, until::text, false);
   -- test point: maintenance isolation check
   if current_setting('transaction_isolation') <> 'read committed'
     or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
@@ -80,7 +80,7 @@ begin
     exception when others then
       failure := sqlerrm;
     end;
-    perform set_config(tended, (date_part('epoch', _now()) + 0.05)::text, false);
+    perform set_config(next_at_setting, (date_part('epoch', _now()) + 0.05)::text, false);
   end if;
   if failure is not null then
     perform set_config(failed_at, until::text, false);

@@ -21,7 +21,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  words constant bigint[] := array(
+  tombstones constant bigint[] := array(
     select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
   start constant bigint := (
     select (random() * l.job_id)::bigint
@@ -30,10 +30,10 @@ declare
   gone bigint[];
   awaited bigint[];
 begin
-  if cardinality(words) > 0
+  if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
-    delete from link l where l.job_id = 0 and l.on_id = any (words);
+    delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
   end if;
 
   orphans := array(

@@ -33,38 +33,36 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  last record;
-  spent bigint[];
+  last mark;
+  out_of_attempts bigint[];
   lost bigint[];
-  unseen bigint[];
-  settled timestamptz;
-  oldest timestamptz;
-  oldest_id bigint;
+  late_ids bigint[];
+  horizon timestamptz;
 begin
   select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
     coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
-  into last
+  into last.busy, last.head, last.head_id, last.tail, last.tail_id
   from (
     select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
       as created_at
     from queue v where v.id = _queue_of(_sweep_lane.lane_id)
   ) q
   left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
-  settled := _producer_horizon(lane_id, last.tail);
+  horizon := _producer_horizon(lane_id, last.tail);
   if whole then
     last.tail := '-infinity';
   end if;
 
   select
-    array_agg(x.id order by x.id) filter (where x.spent),
-    array_agg(x.id) filter (where x.claimed and not x.spent),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
     array_agg(x.id) filter (where not x.claimed)
-  into spent, lost, unseen
+  into out_of_attempts, lost, late_ids
   from (
     select l.id, l.lease_until is not null as claimed,
       l.lease_until is not null and l.attempt >= coalesce(
         l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as spent
+        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
     from (
       select * from (
         select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
@@ -91,11 +89,12 @@ begin
     ) l
   ) x;
 
-  exhausted := case when spent is null then 0 else _dead_letter_jobs(
-    spent, 'max attempts exceeded', array_fill('lease expired'::text, array[cardinality(spent)])
+  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
+    out_of_attempts, 'max attempts exceeded',
+    array_fill('lease expired'::text, array[cardinality(out_of_attempts)])
   ) end;
   recovered := coalesce(cardinality(lost), 0)::bigint;
-  late := coalesce(cardinality(unseen), 0)::bigint;
+  late := coalesce(cardinality(late_ids), 0)::bigint;
   if recovered + late > 0 then
     perform _register_producer(lane_id);
     update job j
@@ -103,44 +102,16 @@ begin
       turn = case when j.turn is null then null
         when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
         else _turn_unparked() end,
-      resume_at = case when j.group_key is not null or j.turn <> _turn_holds_slot() and j.lease_until is null
+      resume_at = case when j.group_key is not null
+          or j.turn <> _turn_holds_slot() and j.lease_until is null
         then coalesce(j.resume_at, j.run_at) end,
       awaited = j.awaited or j.turn is not null,
       last_error = case when j.lease_until is null then j.last_error else 'lease expired' end
-    where j.id = any (lost || unseen);
+    where j.id = any (lost || late_ids);
   end if;
 
   -- test point: sweep tail
-  select j.run_at, j.id into oldest, oldest_id
-  from job j
-  where j.lane_id = _sweep_lane.lane_id
-    and j.lane_id > 0
-    and (j.run_at, j.id) >= (last.tail, last.tail_id)
-    and (j.run_at, j.id) < (last.head, last.head_id)
-  order by j.run_at, j.id
-  limit 1;
-  if not found then
-    oldest := last.head;
-    oldest_id := last.head_id;
-  end if;
-  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-  values (
-    lane_id, last.head, last.head_id, least(oldest, settled),
-    case when oldest <= settled then oldest_id else 0 end, clock,
-    case when exhausted + recovered + late >= n then '-infinity'
-      else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
-    coalesce(last.busy, false)
-  );
-  delete from mark k
-  where k.ctid = any (array(
-    select m.ctid
-    from mark m
-    where m.lane_id = _sweep_lane.lane_id
-      and m.made_at < clock - interval '10 seconds'
-    order by m.seq
-    limit 1000
-    for update skip locked
-  ));
+  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
 end
 $$;
 

@@ -28,8 +28,6 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  clock constant timestamptz := _now();
-  ids bigint[];
   target queue;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
@@ -37,23 +35,7 @@ begin
 
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
-  with removed as (
-    delete from dead_job d
-    where d.id = any (array(
-      select x.id from dead_job x
-      where x.queue_id = _sweep_queue.queue_id
-        and x.dead_at < case when target.keep_dead < interval '2000 years'
-          then clock - target.keep_dead else '-infinity' end
-        and not x.blocks
-      order by x.dead_at
-      limit n
-      for update skip locked
-    ))
-    returning d.id, d.linked
-  )
-  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
-  perform _delete_links(ids);
-  purged := purged + _sweep_keys(queue_id, n, whole);
+  purged := _purge_dead_jobs(target, n) + _sweep_keys(queue_id, n, whole);
 
   if whole and target.current and exists (
     select from lane l

@@ -8,6 +8,7 @@ create or replace function _no_idle_consumer(queue_id bigint)
 returns boolean
 language sql
 volatile
-return pg_try_advisory_lock(_idle_lock_key(queue_id)) and pg_advisory_unlock(_idle_lock_key(queue_id));
+return pg_try_advisory_lock(_idle_lock_key(queue_id))
+  and pg_advisory_unlock(_idle_lock_key(queue_id));
 
 comment on function _no_idle_consumer is 'Whether certainly no consumer of the queue is idle. Private.';

@@ -23,7 +23,9 @@ begin
       return;
     end if;
   end loop;
-  if exists (select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify) then
+  if exists (
+    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
+  then
     perform pg_notify(_channel(queue_id), '');
   end if;
 end

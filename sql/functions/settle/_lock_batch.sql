@@ -19,7 +19,7 @@ begin
   perform
   from job j
   where j.id = any (batch.ids)
-    and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+    and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
     and j.lease_until > _now()
   order by j.id
   for update;

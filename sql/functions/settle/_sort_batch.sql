@@ -12,7 +12,7 @@
 create or replace function _sort_batch(
   job_ids bigint[],
   out ids bigint[],
-  out places integer[],
+  out indexes integer[],
   out slice integer
 )
 language plpgsql
@@ -22,13 +22,13 @@ as $$
 begin
   if cardinality(job_ids) = 1 then
     ids := job_ids;
-    places := '{1}';
+    indexes := '{1}';
     return;
   end if;
-  select array_agg(x.id order by x.id), array_agg(x.place::integer order by x.id),
+  select array_agg(x.id order by x.id), array_agg(x.idx::integer order by x.id),
     case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
-  into ids, places, slice
-  from unnest(job_ids) with ordinality x(id, place);
+  into ids, indexes, slice
+  from unnest(job_ids) with ordinality x(id, idx);
 end
 $$;
 

@@ -27,8 +27,8 @@ as $$
 #variable_conflict use_column
 declare
   ids bigint[] := job_ids;
-  fences bigint[] := tokens;
-  words jsonb[] := results;
+  sorted_tokens bigint[] := tokens;
+  sorted_results jsonb[] := results;
   too_large bigint[] := array[]::bigint[];
   linking constant text := coalesce(
     nullif(current_setting(_setting_name('links'), true), ''),
@@ -36,21 +36,22 @@ declare
   done bigint[];
   done_tokens bigint[];
   ended job[];
-  ends loose_end[];
+  items loose_end[];
   children bigint[];
-  place integer;
+  child_results jsonb[];
+  idx integer;
 begin
   if not coalesce(
-    array_dims(ids) = array_dims(fences)
+    array_dims(ids) = array_dims(sorted_tokens)
     and array_ndims(ids) = 1
     and array_lower(ids, 1) = 1
-    and num_nonnulls(array_position(ids, null), array_position(fences, null), results) = 0,
+    and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
     false)
   then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)]);
   end if;
   if results is not null and cardinality(ids) > 1000 then
-    -- As other batches; see _sort_batch.
+    -- _sort_batch explains why large batches are sliced.
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(ids) by 1000 loop
       return query
@@ -63,42 +64,43 @@ begin
   if ids <> array(select u.id from unnest(ids) u (id) order by u.id) then
     select array_agg(u.id order by u.id, u.token), array_agg(u.token order by u.id, u.token),
       array_agg(u.result order by u.id, u.token)
-    into ids, fences, words
+    into ids, sorted_tokens, sorted_results
     from unnest(job_ids, tokens, results) u (id, token, result);
   end if;
 
-  if words is not null then
-    too_large := _oversized_results(ids, words);
-    fences := array(
+  if sorted_results is not null then
+    too_large := _oversized_results(ids, sorted_results);
+    sorted_tokens := array(
       select case when u.id <> all (too_large) then u.token end
-      from unnest(ids, fences) with ordinality u (id, token, place) order by u.place);
+      from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
   end if;
 
   with removed as (
     delete from job j
     where j.id = any (ids)
-      and fences[width_bucket(j.id, ids)] = j.token
+      and sorted_tokens[width_bucket(j.id, ids)] = j.token
       and j.lease_until > _now()
     returning j.id, j.token, j.parent_id,
       case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as ended,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )
   select array_agg(r.id), array_agg(r.token), array_agg(r.ended) filter (where (r.ended).id > 0),
-    array_agg(r.loose) filter (where (r.loose).job_id > 0 and (r.ended).id is null),
+    array_agg(r.item) filter (where (r.item).job_id > 0 and (r.ended).id is null),
     array_agg(r.id) filter (where r.parent_id > 0 and (r.ended).id is null)
-  into done, done_tokens, ended, ends, children
+  into done, done_tokens, ended, items, children
   from removed r;
-  if num_nonnulls(ends, children, ended) > 0 then
-    if ends is not null then
-      perform _release_keys_and_slots(ends);
-    end if;
+  if num_nonnulls(items, children, ended) > 0 then
     if children is not null then
-      children := array(select c.id from unnest(children) c (id) order by c.id);
-      perform _record_link_outcome(children, 'acked', case when words is not null then array(
-        select words[width_bucket(c.id, ids)] from unnest(children) c (id) order by c.id) end);
+      select array_agg(c.id order by c.id),
+        array_agg(sorted_results[width_bucket(c.id, ids)] order by c.id)
+      into children, child_results
+      from unnest(children) c (id);
+    end if;
+    if num_nonnulls(items, children) > 0 then
+      perform _clean_up_jobs('acked', items, null, children, child_results);
     end if;
     if ended is not null then
-      perform _finish_jobs(ended, 'acked', ids, words);
+      perform _finish_jobs(ended, 'acked', ids, sorted_results);
     end if;
   end if;
   if cardinality(done) = cardinality(job_ids) then
@@ -108,9 +110,9 @@ begin
   end if;
 
   for i in 1..cardinality(job_ids) loop
-    place := array_position(done, job_ids[i]);
-    if done_tokens[place] = tokens[i] then
-      done_tokens[place] := null;
+    idx := array_position(done, job_ids[i]);
+    if done_tokens[idx] = tokens[i] then
+      done_tokens[idx] := null;
       return query select i::bigint, job_ids[i], 'acked';
     elsif job_ids[i] = any (too_large) then
       return query select i::bigint, job_ids[i], 'result too large';

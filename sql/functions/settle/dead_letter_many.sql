@@ -23,7 +23,7 @@ declare
   batch record;
   last integer;
   done bigint[];
-  last_words text[];
+  last_errors text[];
 begin
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
   batch := _sort_batch(job_ids);
@@ -39,21 +39,22 @@ begin
   end if;
 
   select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_words
+  into done, last_errors
   from (
-    select j.id, coalesce(errors[batch.places[width_bucket(j.id, batch.ids)]], 'failed') as error
+    select j.id, coalesce(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 'failed') as error
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  perform _dead_letter_jobs(done, 'failed', last_words);
+  perform _dead_letter_jobs(done, 'failed', last_errors);
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead' else _lost_or_gone(u.job_id) end
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead'
+      else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;

@@ -31,10 +31,11 @@ declare
   batch record;
   last integer;
   done bigint[];
-  ends timestamptz[];
+  deadlines timestamptz[];
   too_large bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
   perform _check_lease('extend', e) from unnest(extends) e;
   too_large := array(
     select u.id from unnest(job_ids, progresses) u (id, progress)
@@ -54,19 +55,19 @@ begin
   with updated as (
     update job j
     set lease_until = clock + coalesce(
-      _fixed_interval(extends[batch.places[width_bucket(j.id, batch.ids)]]),
+      _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
       j.visibility_timeout,
       (select q.visibility_timeout from queue q where q.version = j.settings)),
       progress = coalesce(
-        progresses[batch.places[width_bucket(j.id, batch.ids)]], j.progress)
+        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until
   )
   select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
-  into done, ends
+  into done, deadlines
   from updated u;
 
   return query
@@ -75,7 +76,7 @@ begin
       when u.job_id = any (too_large) then 'progress too large'
       else _lost_or_gone(u.job_id) end,
     case when done[width_bucket(u.job_id, done)] = u.job_id
-      then ends[width_bucket(u.job_id, done)] end,
+      then deadlines[width_bucket(u.job_id, done)] end,
     clock
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end

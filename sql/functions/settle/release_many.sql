@@ -44,14 +44,14 @@ begin
   with updated as (
     update job j
     set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]), '0'),
+        + coalesce(_fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
       turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     returning j.id
   )

@@ -26,12 +26,13 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  spent bigint[];
-  last_words text[];
+  out_of_attempts bigint[];
+  last_errors text[];
   stamp timestamptz;
   done bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then
@@ -46,30 +47,30 @@ begin
   end if;
 
   select
-    array_agg(x.id order by x.id) filter (where x.spent),
-    array_agg(x.error order by x.id) filter (where x.spent)
-  into spent, last_words
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into out_of_attempts, last_errors
   from (
-    select j.id, errors[batch.places[width_bucket(j.id, batch.ids)]] as error,
+    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
       j.attempt >= coalesce(
         j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as spent
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  if spent is not null then
-    perform _dead_letter_jobs(spent, 'max attempts exceeded', last_words);
+  if out_of_attempts is not null then
+    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
   end if;
 
   stamp := _register_job_lanes(batch.ids);
   with updated as (
     update job j
     set run_at = stamp + coalesce(
-        _fixed_interval(delays[batch.places[width_bucket(j.id, batch.ids)]]),
+        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
         _backoff(
           j.attempt,
           coalesce(j.retry_backoff, q.retry_backoff),
@@ -82,11 +83,11 @@ begin
       turn = case when j.turn is not null then _turn_holds_slot() end,
       worker = null,
       last_error = coalesce(
-        left(errors[batch.places[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
+        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
     from queue q
     where q.version = j.settings
       and j.id = any (batch.ids)
-      and j.token = tokens[batch.places[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
     returning j.id
   )
@@ -97,7 +98,7 @@ begin
   select u.ordinal, u.job_id,
     case
       when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
-      when u.job_id = any (spent) then 'dead'
+      when u.job_id = any (out_of_attempts) then 'dead'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);

@@ -1,0 +1,71 @@
+-- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
+--         than slots, or has a slot holder, a blocking dead job or parked jobs. `large` means that
+--         at least 100 of the jobs belong to it.
+create or replace function _backlogged_groups(
+  target queue,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (group_key text, large boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select g.key, g.ready >= 100
+  from (
+    select r.group_key collate "C" as key, count(*) as ready,
+      bool_or(r.turn <> _turn_holds_slot()) as needs_slot
+    from (select distinct l.id from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select lane.id as lane_id, j.run_at, j.group_key, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit n
+    ) r
+    where not _is_parked(r.turn)
+    group by 1
+    order by max(r.lane_id) desc, min(r.run_at)
+  ) g
+  where g.ready > target.group_limit
+    or exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = g.key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      offset 0)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = g.key and d.blocks
+      offset 0)
+    or g.needs_slot and exists (
+      select from job w
+      where _queue_of(w.lane_id) = target.id
+        and w.group_key = g.key
+        and w.turn = _turn_parked_group()
+      offset 0)
+  limit 250;
+end
+$$;
+
+comment on function _backlogged_groups is
+  'Returns up to 250 groups whose due jobs may be unable to run, in claim order. Private.';

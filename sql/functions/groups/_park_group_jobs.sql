@@ -1,0 +1,64 @@
+-- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
+--
+-- Locks:  the job rows (SKIP LOCKED). The caller holds the group lock.
+-- Raises: nothing.
+-- Notes:  Parks up to n queued jobs, all unparked ones, and the slot holders in excess. The caller
+--         must ensure that something will unpark them (_park_group_backlog).
+create or replace function _park_group_jobs(
+  target queue,
+  key text,
+  excess bigint[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- test point: park group jobs
+  update job j
+  set turn = _turn_parked_group(), resume_at = coalesce(j.resume_at, j.run_at), run_at = 'infinity'
+  where j.id = any (array(
+      select x.id
+      from job x
+      where _queue_of(x.lane_id) = target.id
+        and x.group_key = key
+        and x.turn = _turn_queued()
+        and coalesce(x.resume_at, x.run_at) >= tail
+        and coalesce(x.resume_at, x.run_at) <= clock
+        and x.run_at <= clock
+        and x.lease_until is null
+      order by coalesce(x.resume_at, x.run_at), x.id
+      limit n
+      for update skip locked
+    ) || array(
+      select x.id
+      from job x
+      where _queue_of(x.lane_id) = target.id
+        and x.group_key = key
+        and x.turn = _turn_unparked()
+        and x.run_at <= clock
+        and x.lease_until is null
+      for update skip locked
+    ) || array(
+      select x.id
+      from job x
+      where x.id = any (excess)
+        and x.turn = _turn_holds_slot()
+        and x.run_at <= clock
+        and x.lease_until is null
+      for update skip locked
+    ));
+  return found;
+end
+$$;
+
+comment on function _park_group_jobs is
+  'Parks the due jobs of one group and returns whether there were any. Private.';

@@ -1,0 +1,65 @@
+-- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
+--
+-- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  last is the watermark that the sweep used, and clock its start time. The tail advances to
+--         the oldest live job, but not past the head or the horizon (_producer_horizon).
+--         The next sweep is due at once if this one is unfinished. Otherwise it is due after one
+--         second or 20 times this sweep's duration, whichever is longer. Sweeps slow down while a
+--         producer stays open, or while a long job runs under a held snapshot.
+create or replace function _advance_tail(
+  lane_id bigint,
+  last mark,
+  horizon timestamptz,
+  clock timestamptz,
+  unfinished boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  oldest timestamptz;
+  oldest_id bigint;
+begin
+  select j.run_at, j.id into oldest, oldest_id
+  from job j
+  where j.lane_id = _advance_tail.lane_id
+    and j.lane_id > 0
+    and (j.run_at, j.id) >= (last.tail, last.tail_id)
+    and (j.run_at, j.id) < (last.head, last.head_id)
+  order by j.run_at, j.id
+  limit 1;
+  if not found then
+    oldest := last.head;
+    oldest_id := last.head_id;
+  end if;
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  values (
+    lane_id, last.head, last.head_id, least(oldest, horizon),
+    case when oldest <= horizon then oldest_id else 0 end, clock,
+    case when unfinished then '-infinity'
+      else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
+    coalesce(last.busy, false)
+  );
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid
+    from mark m
+    where m.lane_id = _advance_tail.lane_id
+      and m.made_at < clock - interval '10 seconds'
+    order by m.seq
+    limit 1000
+    for update skip locked
+  ));
+end
+$$;
+
+comment on function _advance_tail is
+  'Appends the watermark that ends a lane sweep, and prunes old watermarks. Private.';

@@ -1,0 +1,42 @@
+-- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_links.
+-- Raises: nothing.
+-- Notes:  A dead job that blocks its group is never purged.
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  purged bigint;
+  ids bigint[];
+begin
+  with removed as (
+    delete from dead_job d
+    where d.id = any (array(
+      select x.id from dead_job x
+      where x.queue_id = target.id
+        and x.dead_at < case when target.keep_dead < interval '2000 years'
+          then clock - target.keep_dead else '-infinity' end
+        and not x.blocks
+      order by x.dead_at
+      limit n
+      for update skip locked
+    ))
+    returning d.id, d.linked
+  )
+  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
+  perform _delete_links(ids);
+  return purged;
+end
+$$;
+
+comment on function _purge_dead_jobs is
+  'Deletes up to n dead jobs older than keep_dead and returns their number. Private.';
