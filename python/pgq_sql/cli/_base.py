@@ -1,4 +1,4 @@
-"""What the commands share: where the database is, what its errors say, and questions."""
+"""What every command needs: connection options, a client, error reporting and exit codes."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ FAILED, USAGE, UNREACHABLE = 1, 2, 3
 
 Dsn = Annotated[
     str,
-    typer.Option(envvar="PGQ_DSN", help="Connection string; default: libpq's variables (PGHOST …)"),
+    typer.Option(envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables."),
 ]
-Schema = Annotated[str, typer.Option(help="The schema that the queue is in.")]
-Yes = Annotated[bool, typer.Option("--yes", help="Do not ask.")]
-AsJson = Annotated[bool, typer.Option("--json", help="Answer with one JSON document.")]
+Schema = Annotated[str, typer.Option(help="Schema in which pgq_sql is installed.")]
+Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
+AsJson = Annotated[bool, typer.Option("--json", help="Print the result as one JSON document.")]
 
 
 def fail(message: str, code: int) -> NoReturn:
-    """One line, and an exit code that scripts may rely on."""
+    """Print a one-line error and exit with the given code."""
     print(f"pgq: {message}", file=sys.stderr)
     sys.exit(code)
 
 
-def explain(error: BaseException) -> str:
-    """An error in one line: what happened, to what, and what to do."""
+def format_error(error: BaseException) -> str:
+    """Format an error's message, detail and hint as one line."""
     diag = getattr(error, "diag", None)
     detail = getattr(error, "detail", None) or getattr(diag, "message_detail", None)
     line = _install.with_hint(error)
@@ -47,12 +47,12 @@ def explain(error: BaseException) -> str:
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
     rest = line.removeprefix(message).removeprefix(".").strip()
     if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
-        rest = f"Make it with: pgq create {shlex.quote(name[1])}"
+        rest = f"Create it with: pgq create {shlex.quote(name[1])}"
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 
-def lost(error: BaseException) -> bool:
-    """Whether the database cannot be reached: libpq's own errors, and those of a server's end."""
+def is_unreachable(error: BaseException) -> bool:
+    """Return whether the error is a connection failure or a server shutdown."""
     if isinstance(error, _install.Unreachable):
         return True
     code = getattr(error, "sqlstate", None)
@@ -61,8 +61,8 @@ def lost(error: BaseException) -> bool:
     )
 
 
-def where(dsn: str) -> str:
-    """What to look at if a connection string leads nowhere."""
+def _dsn_hint(dsn: str) -> str:
+    """Return a hint that names the source of the connection string."""
     if not dsn:
         return _install.WHERE
     return "Check PGQ_DSN." if dsn == os.environ.get("PGQ_DSN") else "Check --dsn."
@@ -70,41 +70,41 @@ def where(dsn: str) -> str:
 
 @contextmanager
 def reaching(dsn: str) -> Iterator[None]:
-    """What to do about a database that is not reachable depends on who said where it is."""
+    """Add the source of the connection string to an `Unreachable` error."""
     try:
         yield
     except _install.Unreachable as error:
-        error.hint = where(dsn)
+        error.hint = _dsn_hint(dsn)
         raise
 
 
-def read_dsn(dsn: str, hint: str = "") -> None:
-    """Refuse what is no connection string."""
+def check_dsn(dsn: str, hint: str = "") -> None:
+    """Raise `Unreachable` if the connection string is malformed."""
     try:
         complete(dsn)
     except psycopg.ProgrammingError as error:
         raise _install.Unreachable(
-            f"not a connection string: {_install.with_hint(error)}", hint=hint or where(dsn)
+            f"not a connection string: {_install.with_hint(error)}", hint=hint or _dsn_hint(dsn)
         ) from error
 
 
 @contextmanager
-def opened(dsn: str, schema: str, capability: str) -> Iterator[Client]:
-    """A client; refuses at once a schema that is missing or does not fit."""
-    read_dsn(dsn)
-    with allowed(dsn, schema, capability), Client(dsn, schema=schema, dumps=dumps) as client:
+def open_client(dsn: str, schema: str, capability: str) -> Iterator[Client]:
+    """Open a client and check that the schema is installed and compatible."""
+    check_dsn(dsn)
+    with grant_hint(dsn, schema, capability), Client(dsn, schema=schema, dumps=dumps) as client:
         try:
             client.check()
         except psycopg.OperationalError as error:
             if error.sqlstate is not None:
                 raise
-            raise _install.Unreachable(_install.with_hint(error), hint=where(dsn)) from error
+            raise _install.Unreachable(_install.with_hint(error), hint=_dsn_hint(dsn)) from error
         yield client
 
 
 @contextmanager
-def allowed(dsn: str, schema: str, capability: str) -> Iterator[None]:
-    """Who is not allowed to learns what to ask for."""
+def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
+    """Add the required `grant_access` call to a `NotAllowed` error."""
     try:
         yield
     except NotAllowed as error:
@@ -115,14 +115,14 @@ def allowed(dsn: str, schema: str, capability: str) -> Iterator[None]:
                 sql.Literal(role),
                 sql.Literal(capability),
             )
-            error.hint = f"Ask the owner: {call.as_string(conn)}"
+            error.hint = f"Ask the schema's owner to run: {call.as_string(conn)}"
         raise
 
 
 def confirm(question: str, *, yes: bool) -> None:
-    """Ask before what cannot be undone; where nobody can answer, `--yes` has to."""
+    """Ask for confirmation unless `--yes` was given. Fail if stdin is not a terminal."""
     if yes:
         return
     if not sys.stdin.isatty():
-        raise typer.BadParameter(f"needs --yes where nobody can be asked: {question}")
+        raise typer.BadParameter(f"--yes is required when stdin is not a terminal: {question}")
     typer.confirm(question, abort=True, err=True)

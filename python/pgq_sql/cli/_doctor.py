@@ -1,4 +1,4 @@
-"""`pgq doctor`: what the database finds, and what shows only from where workers stand."""
+"""`pgq doctor`: the database's health checks, plus those that need a client."""
 
 from __future__ import annotations
 
@@ -16,81 +16,86 @@ from ..client._views import view_rows
 from ..errors import VersionMismatch
 from ..models import Finding
 from ..worker._listener import HEARS_WITHIN, TRIAL
-from ._base import FAILED, AsJson, Dsn, Schema, lost, opened
-from ._output import print_json, print_table
+from ._base import FAILED, AsJson, Dsn, Schema, is_unreachable, open_client
+from ._output import print_json
+from ._tables import print_table
 
-SKEW = 2.0
-"""Seconds by which two clocks may differ."""
-LOOKS = 3
+MAX_CLOCK_SKEW = 2.0
+"""The largest clock difference that is not reported, in seconds."""
+CLOCK_SAMPLES = 3
 
 
 def doctor(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False) -> None:
-    """Say what is wrong, or about to be, and what to do; exit code 1 if it is an error."""
+    """Run health checks and suggest fixes. Exit with 1 if a finding is an error."""
     try:
-        with opened(dsn, schema, "observer") as client:
-            found = [*client.doctor(), *_clocks(client), *_notifications(client)]
+        with open_client(dsn, schema, "observer") as client:
+            findings = [*client.doctor(), *_check_clocks(client), *_check_notifications(client)]
     except VersionMismatch as error:
-        found = [Finding("error", "does not fit", "schema", str(error), error.hint or "")]
+        findings = [Finding("error", "does not fit", "schema", str(error), error.hint or "")]
     if as_json:
-        print_json(found)
-    elif found:
+        print_json(findings)
+    elif findings:
         print_table(
             ("severity", "finding", "subject", "detail", "hint"),
-            ((one.severity, one.finding, one.subject, one.detail, one.hint) for one in found),
-            whole=True,
+            (
+                (item.severity, item.finding, item.subject, item.detail, item.hint)
+                for item in findings
+            ),
+            wrap=True,
         )
     else:
-        print("nothing found: the schema fits, notifications arrive, the clocks agree")
-    if any(one.severity == "error" for one in found):
+        print("no problems found in the schema, notifications or clocks")
+    if any(item.severity == "error" for item in findings):
         raise typer.Exit(FAILED)
 
 
-def _clocks(client: Client) -> Iterator[Finding]:
-    ahead, unsure = min((_ahead(client) for _ in range(LOOKS)), key=lambda look: look[1])
-    if abs(ahead) - unsure > SKEW:
-        way = "behind" if ahead > 0 else "ahead of"
+def _check_clocks(client: Client) -> Iterator[Finding]:
+    offset, margin = min(
+        (_clock_offset(client) for _ in range(CLOCK_SAMPLES)), key=lambda sample: sample[1]
+    )
+    if abs(offset) - margin > MAX_CLOCK_SKEW:
+        direction = "behind" if offset > 0 else "ahead of"
         yield Finding(
             "warning",
             "clocks differ",
             "this machine",
-            f"its clock is {abs(ahead):.1f} s {way} the database's",
-            "Synchronize both: jobs run by the database's clock, and run_at is often made by ours.",
+            f"its clock is {abs(offset):.1f} s {direction} the database's",
+            "Synchronize the clocks: clients compute run_at, but the database compares it.",
         )
 
 
-def _ahead(client: Client) -> tuple[float, float]:
-    """How far the database's clock is ahead of ours, and how far that may be wrong; in seconds."""
-    asked, before = time.time(), time.monotonic()
-    ((theirs,),) = view_rows(client, "select extract(epoch from clock_timestamp())::float8")
+def _clock_offset(client: Client) -> tuple[float, float]:
+    """Return how far the database clock is ahead, and the margin of error, in seconds."""
+    local_time, before = time.time(), time.monotonic()
+    ((server_time,),) = view_rows(client, "select extract(epoch from clock_timestamp())::float8")
     half = (time.monotonic() - before) / 2
-    return theirs - asked - half, half
+    return server_time - local_time - half, half
 
 
-def _notifications(client: Client) -> Iterator[Finding]:
-    """A round trip, as a worker hears of a new job."""
-    channel, word = sql.Identifier(TRIAL), secrets.token_hex(8)
+def _check_notifications(client: Client) -> Iterator[Finding]:
+    """Check that a listening connection receives a notification sent from another one."""
+    channel, token = sql.Identifier(TRIAL), secrets.token_hex(8)
     try:
         with client._connect() as listener:
             listener.execute(sql.SQL("listen {}").format(channel))
-            view_rows(client, f"select pg_notify('{TRIAL}', '{word}')")
-            # Workers and other doctors try that, too.
-            heard = any(one.payload == word for one in listener.notifies(timeout=HEARS_WITHIN))
-            # A pooler's session goes on.
+            view_rows(client, f"select pg_notify('{TRIAL}', '{token}')")
+            # Workers and concurrent runs of doctor use the same channel.
+            received = any(
+                item.payload == token for item in listener.notifies(timeout=HEARS_WITHIN)
+            )
+            # Behind a pooler, the server session outlives this connection.
             listener.execute(sql.SQL("unlisten {}").format(channel))
-            if heard:
+            if received:
                 return
-            detail = "the connection does not get notifications: a pooler swallows them"
+            detail = "a test notification was not received, probably because of a pooler"
     except psycopg.Error as error:
-        if lost(error):
+        if is_unreachable(error):
             raise
-        detail = f"LISTEN is refused: {_install.with_hint(error)}"
+        detail = f"LISTEN failed: {_install.with_hint(error)}"
     yield Finding(
         "warning",
         "no notifications",
         "LISTEN",
         detail,
-        "Workers will only poll. Give them a --listener-dsn that leads to the server itself.",
+        "Workers will only poll. Set --listener-dsn to a direct connection to the server.",
     )
-
-
-commands = (doctor,)

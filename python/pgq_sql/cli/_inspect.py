@@ -1,31 +1,27 @@
-"""The commands that look and change nothing."""
+"""Commands that list queues and jobs."""
 
 from __future__ import annotations
 
 import math
 import sys
-import time
 from collections.abc import Sequence
-from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Annotated, Any, cast
+from datetime import timedelta
+from typing import Annotated, Any
 
-import psycopg
 import typer
 
 from .._schema import _install
-from ..client import Client
-from ..client._views import all_stats, view_rows
+from ..client._views import view_rows
 from ..errors import JobNotFound
-from ..models import JobState, QueueState
+from ..models import JobState
 from ..words import State
-from ._base import AsJson, Dsn, Schema, explain, lost, opened
-from ._output import NOTHING, cell, clip, console, grid, plain, print_json, print_table
-from ._parsing import Raw, integer, json_value, state
+from ._base import AsJson, Dsn, Schema, open_client
+from ._options import QueueFilter, choice_option, integer_option
+from ._output import format_cell, print_json, to_json, truncate
+from ._parsing import Raw, integer, json_value
+from ._tables import print_table
 
-if TYPE_CHECKING:
-    from rich.console import RenderableType
-
-QUEUES = (
+QUEUE_COLUMNS = (
     "queue",
     "paused",
     "max_attempts",
@@ -49,8 +45,8 @@ QUEUES = (
     "max_payload",
     "created_at",
 )
-"""Columns of the view; the table shows those that most often differ."""
-QUEUES_SHOWN = (
+"""All columns of the view, for JSON. The table shows only those that commonly differ."""
+TABLE_COLUMNS = (
     "queue",
     "paused",
     "max_attempts",
@@ -63,134 +59,82 @@ QUEUES_SHOWN = (
     "dead_letter_queue",
 )
 
-STATS_SHOWN = (
-    "queue",
-    "ready",
-    "scheduled",
-    "waiting",
-    "suspended",
-    "running",
-    "dead",
-    "oldest",
-    "done /min",
-    "dead /min",
-    "note",
-)
+NO_QUEUES = "no queues yet; create one with: pgq create NAME"
 
-NO_QUEUES = "no queues yet; make one with: pgq create NAME"
-
-REFRESH = 1.0
-"""Seconds between two frames of `top`."""
-
-KEEP = (
-    "Done jobs stay as long as their queue's keep_done says, not at all unless set: "
+RETENTION_HINT = (
+    "Completed jobs are kept only for the queue's keep_done, which is 0 by default: "
     "select pgq_sql.alter_queue('NAME', keep_done => '7 days')"
 )
 
-Queue = Annotated[str | None, typer.Option("--queue", "-q", help="Only of this queue.")]
-Named = Annotated[str | None, typer.Argument(metavar="QUEUE", help="Only of this queue.")]
-After = Annotated[
-    int,
-    typer.Option(parser=integer(0), metavar="INTEGER", help="Begin after this id: the next page."),
-]
-Number = Annotated[
-    int, typer.Option("-n", parser=integer(0), metavar="INTEGER", help="No more than so many.")
-]
+QueueArgument = Annotated[str | None, typer.Argument(metavar="QUEUE", help="Same as --queue.")]
+After = Annotated[int, integer_option("Start after this job id, for paging.", minimum=0)]
+Limit = Annotated[int, integer_option("Maximum number of jobs to list.", "-n", minimum=0)]
 PayloadHas = Annotated[
     Any,
     typer.Option(
-        parser=json_value, metavar="JSON", help="Only those whose payload contains this (jsonb @>)."
+        parser=json_value,
+        metavar="JSON",
+        help="Select payloads that contain this value (jsonb @>).",
     ),
 ]
 
 
 def queues(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False) -> None:
     """List the queues and their settings."""
-    with opened(dsn, schema, "observer") as client:
-        columns = ", ".join(_COLUMNS.get(name, name) for name in QUEUES)
+    with open_client(dsn, schema, "observer") as client:
+        columns = ", ".join(_AS_SECONDS.get(name, name) for name in QUEUE_COLUMNS)
         found = view_rows(client, f"select {columns} from {{schema}}.queues order by queue")  # noqa: S608
     rows = [
-        {name: _setting(name, value) for name, value in zip(QUEUES, row, strict=True)}
+        {name: _setting(name, value) for name, value in zip(QUEUE_COLUMNS, row, strict=True)}
         for row in found
     ]
     if as_json:
         print_json(rows)
         return
-    names = [name.replace("_", " ") for name in QUEUES_SHOWN]
+    names = [name.replace("_", " ") for name in TABLE_COLUMNS]
     print_table(
         names,
-        ([row[name] for name in QUEUES_SHOWN] for row in rows),
-        none=NO_QUEUES,
-        spare=names[:0:-1],
+        ([row[name] for name in TABLE_COLUMNS] for row in rows),
+        if_empty=NO_QUEUES,
+        optional=names[:0:-1],
     )
 
 
-# psycopg cannot read an interval of infinity.
-_COLUMNS = {
+# psycopg cannot load an infinite interval, so these columns are read as seconds.
+_AS_SECONDS = {
     name: f"extract(epoch from {name})::double precision" for name in ("keep_done", "keep_dead")
 }
 
 
 def _setting(name: str, value: Any) -> object:
-    if name in _COLUMNS:
+    if name in _AS_SECONDS:
         return timedelta.max if math.isinf(value) else timedelta(seconds=value)
     if name == "retry_jitter":
         return [float(value.lower), float(value.upper)]
     return value
 
 
-def stats(
-    queue: Annotated[list[str] | None, typer.Argument(help="Of these. Default: all.")] = None,
-    dsn: Dsn = "",
-    schema: Schema = _install.SCHEMA,
-    as_json: AsJson = False,
-) -> None:
-    """Count the jobs of queues by state; no queue's size makes it slow."""
-    with opened(dsn, schema, "observer") as client:
-        found = [client.queue_stats(name) for name in queue] if queue else all_stats(client)
-    if as_json:
-        print_json(found)
-    else:
-        print_table(STATS_SHOWN, map(_figures, found), none=NO_QUEUES)
-
-
-def _figures(one: QueueState) -> list[object]:
-    return [
-        *(one.queue, one.ready, one.scheduled, one.waiting, one.suspended, one.running, one.dead),
-        _seconds(one.oldest_ready),
-        NOTHING if one.done_last_minute is None else one.done_last_minute,
-        *(one.dead_last_minute, _note(one.paused, one.exact)),
-    ]
-
-
-def _note(paused: bool, exact: bool) -> str:
-    return ", ".join(["paused"] * paused + ["at least"] * (not exact))
-
-
-def _seconds(span: timedelta | None) -> timedelta | None:
-    return None if span is None else timedelta(seconds=span // timedelta(seconds=1))
-
-
 def jobs(
-    named: Named = None,
-    queue: Queue = None,
+    queue_argument: QueueArgument = None,
+    queue: QueueFilter = None,
     state: Annotated[
-        str | None,
-        typer.Option("--state", parser=state, metavar="STATE", help="Only in this state."),
+        Any, choice_option(State, "STATE", "Select jobs in this state.", "--state")
     ] = None,
-    worker: Annotated[str | None, typer.Option(help="Only those this worker claimed last.")] = None,
+    worker: Annotated[
+        str | None, typer.Option(help="Select jobs last claimed by this worker.")
+    ] = None,
     payload_has: PayloadHas = None,
     after: After = 0,
-    n: Number = 100,
+    n: Limit = 100,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """List jobs in the order of their ids: live, dead and done."""
-    with opened(dsn, schema, "observer") as client:
+    """List live, dead and done jobs, ordered by id."""
+    with open_client(dsn, schema, "observer") as client:
         found = client.list_jobs(
-            queue=_one(named, queue),
-            state=cast("State | None", state),
+            queue=_selected_queue(queue_argument, queue),
+            state=state,
             worker=worker,
             payload_has=_not_null(payload_has),
             after=after,
@@ -206,30 +150,30 @@ def jobs(
             (
                 *(job.job_id, job.queue, job.state, job.priority),
                 *(f"{job.attempt}/{job.max_attempts}", job.run_at, job.worker),
-                *(_headline(job.last_error), clip(cell(job.payload))),
+                *(_first_line(job.last_error), truncate(format_cell(job.payload))),
             )
             for job in found
         ),
-        none="no such jobs",
-        spare=("priority", "worker", "attempt", "run at"),
+        if_empty="no matching jobs",
+        optional=("priority", "worker", "attempt", "run at"),
     )
-    _tell_more(found, n)
+    _print_paging_hint(found, n)
 
 
 def dead(
-    named: Named = None,
-    queue: Queue = None,
+    queue_argument: QueueArgument = None,
+    queue: QueueFilter = None,
     payload_has: PayloadHas = None,
     after: After = 0,
-    n: Number = 100,
+    n: Limit = 100,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """List dead jobs in the order of their ids, and what they died of."""
-    with opened(dsn, schema, "observer") as client:
+    """List dead jobs and their last errors, ordered by id."""
+    with open_client(dsn, schema, "observer") as client:
         found = client.list_jobs(
-            queue=_one(named, queue),
+            queue=_selected_queue(queue_argument, queue),
             state="dead",
             payload_has=_not_null(payload_has),
             after=after,
@@ -243,59 +187,57 @@ def dead(
         (
             (
                 *(job.job_id, job.queue, job.ended_at, f"{job.attempt}/{job.max_attempts}"),
-                *(job.reason, _headline(job.last_error), clip(cell(job.payload))),
+                *(job.reason, _first_line(job.last_error), truncate(format_cell(job.payload))),
             )
             for job in found
         ),
-        none="no such dead jobs",
-        spare=("attempt", "reason", "died at"),
+        if_empty="no matching dead jobs",
+        optional=("attempt", "reason", "died at"),
     )
-    _tell_more(found, n)
+    _print_paging_hint(found, n)
 
 
-def _one(named: str | None, queue: str | None) -> str | None:
-    """The queue, which may be said in either way."""
-    if named is not None and queue is not None:
-        raise typer.BadParameter("give the queue once", param_hint="--queue")
-    return queue if named is None else named
+def _selected_queue(queue_argument: str | None, queue: str | None) -> str | None:
+    """Return the queue given as either the argument or the option."""
+    if queue_argument is not None and queue is not None:
+        raise typer.BadParameter("cannot be combined with QUEUE", param_hint="--queue")
+    return queue if queue_argument is None else queue_argument
 
 
 def _not_null(value: Raw | None) -> Raw | None:
     if value is not None and value.text.strip() == "null":
-        raise typer.BadParameter("null would be no filter", param_hint="--payload-has")
+        raise typer.BadParameter("must not be null", param_hint="--payload-has")
     return value
 
 
-def _headline(error: str | None) -> str:
-    return clip(cell((error or "").partition("\n")[0]))
+def _first_line(error: str | None) -> str:
+    return truncate(format_cell((error or "").partition("\n")[0]))
 
 
-def _tell_more(found: Sequence[JobState], n: int) -> None:
+def _print_paging_hint(found: Sequence[JobState], n: int) -> None:
     if found and len(found) == n:
-        print(f"There may be more: --after {found[-1].job_id}", file=sys.stderr)
+        print(f"For the next page, use --after {found[-1].job_id}", file=sys.stderr)
 
 
 def job(
-    job_id: Annotated[
-        int, typer.Argument(parser=integer(), metavar="ID", help="The id of the job.")
-    ],
+    job_id: Annotated[int, typer.Argument(parser=integer(), metavar="ID", help="Job id.")],
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Show all of a job: live, dead or done."""
-    with opened(dsn, schema, "observer") as client:
+    """Show all fields of a live, dead or done job."""
+    with open_client(dsn, schema, "observer") as client:
         found = client.get_job(job_id)
     if found is None:
-        raise JobNotFound(f"there is no job {job_id}", hint=KEEP)
+        raise JobNotFound(f"job {job_id} does not exist", hint=RETENTION_HINT)
     if as_json:
         print_json(found)
         return
-    values = {name: getattr(found, name) for name in plain(found)}
+    values = {name: getattr(found, name) for name in to_json(found)}
     print_table(
         ("field", "value"),
-        ((name, cell(value)) for name, value in values.items() if value is not None),
-        whole=True,
+        ((name, format_cell(value)) for name, value in values.items() if value is not None),
+        wrap=True,
     )
 
 
@@ -304,8 +246,8 @@ def blocked(
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """List the groups that wait because a job of theirs died, and what it died of."""
-    with opened(dsn, schema, "observer") as client:
+    """List the groups that are blocked by a dead job."""
+    with open_client(dsn, schema, "observer") as client:
         found = client.blocked_groups()
     if as_json:
         print_json(found)
@@ -313,77 +255,9 @@ def blocked(
     print_table(
         ("queue", "group", "dead job", "died at", "error"),
         (
-            (one.queue, one.group_key, one.job_id, one.dead_at, _headline(one.error))
-            for one in found
+            (item.queue, item.group_key, item.job_id, item.dead_at, _first_line(item.error))
+            for item in found
         ),
-        none="no group is blocked",
-        spare=("died at",),
+        if_empty="no group is blocked",
+        optional=("died at",),
     )
-
-
-def top(
-    once: Annotated[bool, typer.Option("--once", help="Print it once, and end.")] = False,
-    dsn: Dsn = "",
-    schema: Schema = _install.SCHEMA,
-    as_json: AsJson = False,
-) -> None:
-    """Watch all queues, with new figures every second, until Ctrl-C."""
-    with opened(dsn, schema, "observer") as client:
-        found = all_stats(client)
-        if as_json:
-            print_json(found)
-            return
-        on = console()
-        if once or not on.is_terminal:
-            print_table(STATS_SHOWN, _all_figures(found))
-            return
-        from rich.live import Live
-
-        try:
-            with Live(_frame(found, on.width), console=on, screen=True, auto_refresh=False) as live:
-                while True:
-                    time.sleep(REFRESH)
-                    found, trouble = _look(client, found)
-                    live.update(_frame(found, on.width, trouble), refresh=True)
-        except KeyboardInterrupt:
-            return
-
-
-def _look(client: Client, before: list[QueueState]) -> tuple[list[QueueState], str]:
-    """New figures; while the database is away the old ones, and why."""
-    try:
-        return all_stats(client), ""
-    except psycopg.Error as error:
-        if not lost(error):
-            raise
-        return before, f"not reachable, trying again: {explain(error)}"
-
-
-def _frame(found: Sequence[QueueState], width: int, trouble: str = "") -> RenderableType:
-    from rich.console import Group
-    from rich.text import Text
-
-    now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S}   Ctrl-C ends"
-    return Group(
-        Text(trouble or now, style="red" if trouble else "dim"),
-        grid(STATS_SHOWN, _all_figures(found), width),
-    )
-
-
-def _all_figures(found: Sequence[QueueState]) -> list[list[object]]:
-    ages = [one.oldest_ready for one in found if one.oldest_ready is not None]
-    done = [one.done_last_minute for one in found if one.done_last_minute is not None]
-    total: list[object] = [
-        *("all", sum(one.ready for one in found), sum(one.scheduled for one in found)),
-        *(sum(one.waiting for one in found), sum(one.suspended for one in found)),
-        sum(one.running for one in found),
-        sum(one.dead for one in found),
-        _seconds(max(ages, default=None)),
-        sum(done) if done else NOTHING,
-        sum(one.dead_last_minute for one in found),
-        _note(False, all(one.exact for one in found)),
-    ]
-    return [*map(_figures, found), total]
-
-
-commands = (queues, stats, jobs, job, dead, blocked, top)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import Annotated, Any, cast
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import typer
@@ -14,12 +14,15 @@ from ..client import Client
 from ..client._views import view_rows
 from ..errors import InvalidArgument
 from ..words import Misfire, Overlap
-from ._base import AsJson, Dsn, Schema, opened
-from ._manage import change
-from ._output import brief, clip, print_json, print_table
-from ._parsing import duration, instant, integer, json_object, json_value, misfire, overlap
+from . import _options
+from ._base import AsJson, Dsn, Schema, open_client
+from ._manage import call_for_each
+from ._options import choice_option, duration_option, integer_option, timestamp_option
+from ._output import format_duration, print_json, truncate
+from ._parsing import json_value
+from ._tables import print_table
 
-SCHEDULES = (
+COLUMNS = (
     *("name", "queue", "cron", "every", "timezone", "payload", "headers", "priority"),
     *("misfire", "misfire_window", "overlap", "max_attempts", "visibility_timeout", "expires_in"),
     *("retry_backoff", "retry_factor", "retry_delay", "retry_max_delay", "retry_jitter"),
@@ -27,21 +30,17 @@ SCHEDULES = (
     *("paused", "next_run_at", "last_run_at", "last_job_id", "last_skip_at", "last_error"),
     "changed_at",
 )
-"""Columns of the view."""
 
-NONE = "no schedules yet; make one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
+NO_SCHEDULES = "no schedules yet; create one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
 
-Names = Annotated[list[str], typer.Argument(metavar="NAME", help="Names of schedules.")]
+Names = Annotated[list[str], typer.Argument(metavar="NAME", help="Schedule names.")]
 Cron = Annotated[
     str | None,
-    typer.Option(help="Five fields: minute, hour, day, month, weekday; or @daily and the like."),
+    typer.Option(help="Cron expression (minute hour day month weekday), or a macro like @daily."),
 ]
-Every = Annotated[
-    timedelta | None,
-    typer.Option(parser=duration, metavar="DURATION", help="Instead: so often."),
-]
+Every = Annotated[timedelta | None, duration_option("Fixed interval, instead of --cron.")]
 Timezone = Annotated[
-    str | None, typer.Option(help="In which --cron is meant: Europe/Berlin. Default: UTC.")
+    str | None, typer.Option(help="Time zone of --cron, such as Europe/Berlin. Default: UTC.")
 ]
 
 group = typer.Typer(invoke_without_command=True)
@@ -54,7 +53,7 @@ def schedules(
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """List the schedules; or add, change, remove, pause and resume them."""
+    """Manage schedules. Without a subcommand, list them."""
     if context.invoked_subcommand is None:
         list_(dsn, schema, as_json)
         return
@@ -62,14 +61,16 @@ def schedules(
         source = context.get_parameter_source(name)
         if source is not None and source.name == "COMMANDLINE":
             option = "--" + name.removeprefix("as_")
-            raise typer.BadParameter(f"goes behind {context.invoked_subcommand}", param_hint=option)
+            raise typer.BadParameter(
+                f"must come after {context.invoked_subcommand}", param_hint=option
+            )
 
 
 @group.command("list")
 def list_(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False) -> None:
     """List the schedules, with their next and last runs."""
-    with opened(dsn, schema, "observer") as client:
-        found = _read(client)
+    with open_client(dsn, schema, "observer") as client:
+        found = _read_schedules(client)
     if as_json:
         print_json(found)
         return
@@ -77,82 +78,65 @@ def list_(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = Fal
         ("name", "queue", "when", "time zone", "next run", "last run", "last job", "note"),
         (
             (
-                *(one["name"], one["queue"], one["cron"] or f"every {brief(one['every'])}"),
-                *(one["timezone"], one["next_run_at"], one["last_run_at"], one["last_job_id"]),
-                "paused" if one["paused"] else clip(one["last_error"] or ""),
+                *(
+                    row["name"],
+                    row["queue"],
+                    row["cron"] or f"every {format_duration(row['every'])}",
+                ),
+                *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
+                "paused" if row["paused"] else truncate(row["last_error"] or ""),
             )
-            for one in found
+            for row in found
         ),
-        none=NONE,
-        spare=("last job", "time zone", "last run"),
+        if_empty=NO_SCHEDULES,
+        optional=("last job", "time zone", "last run"),
     )
 
 
-def _read(client: Client) -> list[dict[str, Any]]:
-    rows = view_rows(client, f"select {', '.join(SCHEDULES)} from {{schema}}.schedules order by 1")  # noqa: S608
-    found = [dict(zip(SCHEDULES, row, strict=True)) for row in rows]
-    for one in found:
-        if jitter := one["retry_jitter"]:
-            one["retry_jitter"] = [float(jitter.lower), float(jitter.upper)]
+def _read_schedules(client: Client) -> list[dict[str, Any]]:
+    rows = view_rows(client, f"select {', '.join(COLUMNS)} from {{schema}}.schedules order by 1")  # noqa: S608
+    found = [dict(zip(COLUMNS, row, strict=True)) for row in rows]
+    for row in found:
+        if jitter := row["retry_jitter"]:
+            row["retry_jitter"] = [float(jitter.lower), float(jitter.upper)]
     return found
 
 
 @group.command()
 def add(
-    name: Annotated[str, typer.Argument(metavar="NAME", help="The name of the schedule.")],
-    queue: Annotated[str, typer.Argument(metavar="QUEUE", help="Where its jobs go.")],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Schedule name.")],
+    queue: _options.Queue,
     payload: Annotated[
-        Any, typer.Argument(parser=json_value, metavar="PAYLOAD", help="JSON.")
+        Any, typer.Argument(parser=json_value, metavar="PAYLOAD", help="A JSON value.")
     ] = "{}",
     cron: Cron = None,
     every: Every = None,
     timezone: Timezone = None,
     misfire: Annotated[
-        str | None,
-        typer.Option(parser=misfire, metavar="WHICH", help="Of missed ticks: one, all or skip."),
+        Any, choice_option(Misfire, "POLICY", "Which missed ticks to run: one, all or skip.")
     ] = None,
     misfire_window: Annotated[
-        timedelta | None,
-        typer.Option(parser=duration, metavar="DURATION", help="None that is later than that."),
+        timedelta | None, duration_option("Skip ticks that are overdue by more than this.")
     ] = None,
     overlap: Annotated[
-        str | None,
-        typer.Option(
-            parser=overlap, metavar="WHAT", help="While the last job is not done: allow or skip."
-        ),
+        Any, choice_option(Overlap, "POLICY", "If the previous job is unfinished: allow or skip.")
     ] = None,
-    priority: Annotated[
-        int | None, typer.Option(parser=integer(), metavar="INTEGER", help="Higher runs first.")
-    ] = None,
-    max_attempts: Annotated[
-        int | None, typer.Option(parser=integer(), metavar="INTEGER", help="Runs in all.")
-    ] = None,
-    visibility_timeout: Annotated[
-        timedelta | None,
-        typer.Option(parser=duration, metavar="DURATION", help="Length of a lease."),
-    ] = None,
-    expires_in: Annotated[
-        timedelta | None,
-        typer.Option(parser=duration, metavar="DURATION", help="Dead if not finished by then."),
-    ] = None,
-    group_key: Annotated[
-        str | None, typer.Option(help="Jobs with the same one run in turn.")
-    ] = None,
-    dedup_key: Annotated[
-        str | None, typer.Option(help="No job while a live one of the queue has this key.")
-    ] = None,
-    headers: Annotated[
-        Any, typer.Option(parser=json_object, metavar="JSON", help="An object beside the payload.")
-    ] = None,
+    priority: _options.Priority = None,
+    max_attempts: _options.MaxAttempts = None,
+    visibility_timeout: _options.VisibilityTimeout = None,
+    expires_in: _options.ExpiresIn = None,
+    group_key: _options.GroupKey = None,
+    dedup_key: _options.DedupKey = None,
+    headers: _options.Headers = None,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Make jobs by the clock; a schedule of that name is changed to what is said here.
+    """Create a schedule, or replace the schedule with this name.
 
-    It takes more: by SQL or Python, with schedule.
+    For more options, call schedule() in SQL or Python.
     """
-    with opened(dsn, schema, "admin") as client:
+    with open_client(dsn, schema, "admin") as client:
         changed = client.schedule(
             name,
             queue,
@@ -160,9 +144,9 @@ def add(
             every=every,
             payload=payload,
             timezone=timezone,
-            misfire=cast("Misfire | None", misfire),
+            misfire=misfire,
             misfire_window=misfire_window,
-            overlap=cast("Overlap | None", overlap),
+            overlap=overlap,
             priority=priority,
             max_attempts=max_attempts,
             visibility_timeout=visibility_timeout,
@@ -175,7 +159,7 @@ def add(
     if as_json:
         print_json({"name": name, "changed": changed, "next_run_at": next_run})
         return
-    state = "runs" if changed else "was so already, and runs"
+    state = "runs" if changed else "is unchanged and runs"
     print(f'schedule "{name}" {state} next at {next_run:%Y-%m-%dT%H:%M:%SZ}')
 
 
@@ -183,82 +167,81 @@ def add(
 def remove(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
-    """Remove schedules; the jobs that they made stay."""
-    _each(names, dsn, schema, "unschedule", "removed", "was not there", as_json)
+    """Delete schedules. Jobs that they already enqueued are kept."""
+    _apply(names, dsn, schema, "unschedule", "removed", "does not exist", as_json)
 
 
 @group.command()
 def pause(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
-    """Let schedules make no jobs, until resume."""
-    _each(names, dsn, schema, "pause_schedule", "paused", "was paused already", as_json)
+    """Pause schedules, so that they enqueue no jobs."""
+    _apply(names, dsn, schema, "pause_schedule", "paused", "was already paused", as_json)
 
 
 @group.command()
 def resume(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
-    """End the pause of schedules: they go on with their next ticks."""
-    _each(names, dsn, schema, "resume_schedule", "resumed", "was not paused", as_json)
+    """Resume paused schedules at their next tick."""
+    _apply(names, dsn, schema, "resume_schedule", "resumed", "was not paused", as_json)
 
 
-def _each(
+def _apply(
     names: Sequence[str],
     dsn: str,
     schema: str,
     method: str,
-    new: str,
-    same: str,
+    if_changed: str,
+    if_unchanged: str,
     as_json: bool,
 ) -> None:
-    """Do it to all of them, or to none."""
-    changed = change(names, dsn, schema, method)
+    """Call a client method for each schedule in one transaction, and print the results."""
+    changed = call_for_each(names, dsn, schema, method)
     if as_json:
-        print_json([{"name": name, "changed": answer} for name, answer in changed])
+        print_json([{"name": name, "changed": result} for name, result in changed])
         return
-    for name, answer in changed:
-        print(f'schedule "{name}" {new if answer else same}')
+    for name, result in changed:
+        print(f'schedule "{name}" {if_changed if result else if_unchanged}')
 
 
 @group.command("next")
 def next_(
     name: Annotated[
-        str | None, typer.Argument(metavar="NAME", help="Of this schedule, as if not paused.")
+        str | None, typer.Argument(metavar="NAME", help="Schedule name. A pause is ignored.")
     ] = None,
     cron: Cron = None,
     every: Every = None,
     timezone: Timezone = None,
-    n: Annotated[
-        int, typer.Option("-n", parser=integer(0), metavar="INTEGER", help="So many.")
-    ] = 10,
-    after: Annotated[
-        datetime | None,
-        typer.Option(parser=instant, metavar="INSTANT", help="After then. Default: now."),
-    ] = None,
+    n: Annotated[int, integer_option("Number of run times to show.", "-n", minimum=0)] = 10,
+    after: Annotated[datetime | None, timestamp_option("Start time. Default: now.")] = None,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Say when a schedule runs next, or when one with these times would."""
+    """Show the next run times of a schedule, a cron expression or an interval."""
     if name is not None and (cron, every, timezone) != (None, None, None):
-        raise typer.BadParameter("give either NAME or times", param_hint="NAME")
-    with opened(dsn, schema, "observer") as client:
+        raise typer.BadParameter(
+            "cannot be combined with --cron, --every or --timezone", param_hint="NAME"
+        )
+    with open_client(dsn, schema, "observer") as client:
         if name is not None:
-            one = next((one for one in _read(client) if one["name"] == name), None)
-            if one is None:
-                raise InvalidArgument(f'there is no schedule "{name}"', hint="See: pgq schedules")
-            cron, every, timezone = one["cron"], one["every"], one["timezone"]
+            row = next((row for row in _read_schedules(client) if row["name"] == name), None)
+            if row is None:
+                raise InvalidArgument(
+                    f'schedule "{name}" does not exist', hint="See: pgq schedules"
+                )
+            cron, every, timezone = row["cron"], row["every"], row["timezone"]
         runs = client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
     if as_json:
         print_json(runs)
         return
     zone = timezone or "UTC"
-    print_table(("run at", zone), ((run, _local(run, zone)) for run in runs), none="never")
+    print_table(("run at", zone), ((run, _local_time(run, zone)) for run in runs), if_empty="never")
 
 
-def _local(run: datetime, zone: str) -> str:
-    """As clocks there show it, if this machine knows the zone."""
+def _local_time(run: datetime, zone: str) -> str:
+    """Format a time in the zone. Return an empty string if Python does not know the zone."""
     try:
         return f"{run.astimezone(ZoneInfo(zone)):%a %Y-%m-%d %H:%M:%S}"
     except ZoneInfoNotFoundError:

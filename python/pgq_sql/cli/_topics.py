@@ -1,107 +1,79 @@
-"""The commands for topics: publish, and who listens."""
+"""Commands for publish and subscribe."""
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
-from typing import Annotated, Any, cast
+from typing import Annotated
 
 import typer
 
 from .._schema import _install
 from ..client._views import view_rows
-from ..words import DedupMode
-from ._base import AsJson, Dsn, Schema, opened
-from ._enqueue import _duration, _integer, _one_payload
-from ._output import counted, print_json, print_table
-from ._parsing import dedup_mode, instant, json_object
+from . import _options
+from ._base import AsJson, Dsn, Schema, open_client
+from ._output import pluralize, print_json
+from ._payloads import read_payload
+from ._tables import print_table
 
 Pattern = Annotated[
     str,
     typer.Argument(
-        metavar="PATTERN", help="Words with dots: * is one word, # any number: 'orders.*.paid'."
+        metavar="PATTERN", help="Pattern such as 'orders.*.paid': * matches one word, # any number."
     ),
 ]
-Queue = Annotated[str, typer.Argument(metavar="QUEUE", help="The name of the queue.")]
 
 
 def publish(
-    topic: Annotated[str, typer.Argument(metavar="TOPIC", help="Words with dots: orders.eu.paid.")],
-    payload: Annotated[
-        str | None,
-        typer.Argument(metavar="PAYLOAD", help="JSON; - reads it from stdin. Default: {}."),
-    ] = None,
-    priority: Annotated[int | None, _integer("Higher runs first.")] = None,
-    delay: Annotated[timedelta | None, _duration("Run so long from now.")] = None,
-    run_at: Annotated[
-        datetime | None,
-        typer.Option(parser=instant, metavar="INSTANT", help="Run then: 2030-01-31T12:00:00Z."),
-    ] = None,
-    group_key: Annotated[
-        str | None, typer.Option(help="Jobs of a queue with the same one run in their order.")
-    ] = None,
-    headers: Annotated[
-        Any, typer.Option(parser=json_object, metavar="JSON", help="An object beside the payload.")
-    ] = None,
-    dedup_key: Annotated[
-        str | None, typer.Option(help="One live job of each queue has this key.")
-    ] = None,
-    dedup_mode: Annotated[
-        str | None,
-        typer.Option(
-            parser=dedup_mode,
-            metavar="MODE",
-            help="ignore keeps the old job, replace this one, debounce this one after a quiet.",
-        ),
-    ] = None,
-    dedup_for: Annotated[
-        timedelta | None,
-        _duration("The key is held for so long; with debounce: run after so long a quiet."),
-    ] = None,
-    dedup_max_wait: Annotated[
-        timedelta | None, _duration("With debounce: no longer than so long after the first.")
-    ] = None,
-    expires_in: Annotated[
-        timedelta | None, _duration("Dead if not finished so long after its run time.")
-    ] = None,
-    strict: Annotated[bool, typer.Option("--strict", help="Fail if nobody listens.")] = False,
+    topic: Annotated[str, typer.Argument(metavar="TOPIC", help="Topic, such as orders.eu.paid.")],
+    payload: _options.Payload = None,
+    priority: _options.Priority = None,
+    delay: _options.Delay = None,
+    run_at: _options.RunAt = None,
+    group_key: _options.GroupKey = None,
+    headers: _options.Headers = None,
+    dedup_key: _options.DedupKey = None,
+    dedup_mode: _options.DedupMode = None,
+    dedup_for: _options.DedupFor = None,
+    dedup_max_wait: _options.DedupMaxWait = None,
+    expires_in: _options.ExpiresIn = None,
+    strict: Annotated[bool, typer.Option("--strict", help="Fail if no queue subscribes.")] = False,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Put a job into each queue that listens to a topic."""
-    read = _one_payload(payload)
-    with opened(dsn, schema, "producer") as client:
-        reached = client.publish(
+    """Add a job to each queue that subscribes to a topic."""
+    value = read_payload(payload)
+    with open_client(dsn, schema, "producer") as client:
+        count = client.publish(
             topic,
-            read,
+            value,
             priority=priority,
             delay=delay,
             run_at=run_at,
             group_key=group_key,
             headers=headers,
             dedup_key=dedup_key,
-            dedup_mode=cast("DedupMode | None", dedup_mode),
+            dedup_mode=dedup_mode,
             dedup_for=dedup_for,
             dedup_max_wait=dedup_max_wait,
             expires_in=expires_in,
             strict=strict,
         )
     if as_json:
-        print_json({"topic": topic, "queues": reached})
+        print_json({"topic": topic, "queues": count})
     else:
-        print(f"{counted(reached, 'queue')} reached")
+        print(f"published to {pluralize(count, 'queue')}")
 
 
 def subscriptions(
     topic: Annotated[
-        str | None, typer.Option(help="Only those that would get what is published there.")
+        str | None, typer.Option(help="Select the subscriptions that match this topic.")
     ] = None,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """List which queues listen to which topics."""
-    with opened(dsn, schema, "observer") as client:
+    """List the topic subscriptions."""
+    with open_client(dsn, schema, "observer") as client:
         if topic is None:
             query = "select pattern, queue from {schema}.subscriptions order by pattern, queue"
             found = [(str(pattern), str(queue)) for pattern, queue in view_rows(client, query)]
@@ -110,41 +82,39 @@ def subscriptions(
     if as_json:
         print_json([{"pattern": pattern, "queue": queue} for pattern, queue in found])
     else:
-        print_table(("pattern", "queue"), found, none="nobody listens")
+        print_table(("pattern", "queue"), found, if_empty="no matching subscriptions")
 
 
 def subscribe(
     pattern: Pattern,
-    queue: Queue,
+    queue: _options.Queue,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Let a queue have a job for what is published under matching topics."""
-    with opened(dsn, schema, "admin") as client:
+    """Subscribe a queue to the topics that match a pattern."""
+    with open_client(dsn, schema, "admin") as client:
         changed = client.subscribe(pattern, queue)
-    _told(pattern, queue, changed, "listens" if changed else "listened already", as_json)
+    status = "subscribed to" if changed else "was already subscribed to"
+    _print_change(pattern, queue, changed, status, as_json)
 
 
 def unsubscribe(
     pattern: Pattern,
-    queue: Queue,
+    queue: _options.Queue,
     dsn: Dsn = "",
     schema: Schema = _install.SCHEMA,
     as_json: AsJson = False,
 ) -> None:
-    """Take a pattern back from a queue; the jobs that it has stay."""
-    with opened(dsn, schema, "admin") as client:
+    """Remove a subscription. Jobs that are already in the queue are kept."""
+    with open_client(dsn, schema, "admin") as client:
         changed = client.unsubscribe(pattern, queue)
-    _told(pattern, queue, changed, "listens no more" if changed else "did not listen", as_json)
+    status = "unsubscribed from" if changed else "was not subscribed to"
+    _print_change(pattern, queue, changed, status, as_json)
 
 
-def _told(pattern: str, queue: str, changed: bool, what: str, as_json: bool) -> None:
+def _print_change(pattern: str, queue: str, changed: bool, status: str, as_json: bool) -> None:
     if as_json:
         print_json({"pattern": pattern, "queue": queue, "changed": changed})
     else:
-        print(f'queue "{queue}" {what} to {pattern}')
-
-
-looking = (subscriptions,)
-acting = (publish, subscribe, unsubscribe)
+        print(f'queue "{queue}" {status} {pattern}')

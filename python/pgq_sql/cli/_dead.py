@@ -1,0 +1,182 @@
+"""Commands that redrive, discard and skip dead jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Annotated, TypeVar
+
+import typer
+
+from .._db._caller_transaction import Joinable
+from .._schema import _install
+from ..client import Client
+from ..client._sync.isolation import queue_transaction
+from ..models import Letter, Outcome
+from ..words import State
+from . import _options
+from ._base import FAILED, AsJson, Dsn, Schema, Yes, confirm, open_client
+from ._options import integer_option
+from ._output import pluralize, print_json, progress
+from ._parsing import integer
+from ._tables import print_table
+
+Item = TypeVar("Item", Outcome, Letter)
+
+BATCH = 10_000
+"""The number of jobs to redrive per statement, so that progress can be shown.
+
+Smaller batches are slower: each statement scans past the rows that earlier statements of the same
+transaction deleted.
+"""
+
+DryRun = Annotated[bool, typer.Option("--dry-run", help="List the jobs but change nothing.")]
+Limit = Annotated[
+    int | None,
+    integer_option("Maximum number of jobs, oldest first. Default: all.", "-n", minimum=0),
+]
+DeadIds = Annotated[
+    list[int] | None, typer.Argument(parser=integer(), metavar="ID", help="Ids of dead jobs.")
+]
+
+
+def redrive(
+    dead_ids: DeadIds = None,
+    queue: _options.QueueFilter = None,
+    letters: Annotated[
+        str | None,
+        typer.Option(help="Replay this dead-letter queue into the jobs' original queues."),
+    ] = None,
+    n: Limit = None,
+    dry_run: DryRun = False,
+    dsn: Dsn = "",
+    schema: Schema = _install.SCHEMA,
+    as_json: AsJson = False,
+) -> None:
+    """Requeue dead jobs in one transaction and reset their attempts."""
+    _check_selection(n, {"ids": dead_ids, "--queue": queue, "--letters": letters})
+    with open_client(dsn, schema, "admin") as client:
+        if letters is not None:
+            _replay(client, letters, n, dry_run, as_json)
+            return
+        if dead_ids or dry_run:
+            results = client.redrive(dead_ids or None, queue=queue, n=n, dry_run=dry_run)
+        else:
+            results = _in_batches(
+                client,
+                "redriven",
+                _count(client, queue, "dead", n),
+                lambda size, conn: client.redrive(queue=queue, n=size, conn=conn),
+                quiet=as_json,
+            )
+    if as_json:
+        print_json(results)
+    else:
+        would = "would be " if dry_run else ""
+        rows = ((item.job_id, would + item.outcome) for item in results)
+        print_table(("id", "outcome"), rows, if_empty="no dead jobs")
+
+
+def _replay(client: Client, letters: str, n: int | None, dry_run: bool, as_json: bool) -> None:
+    if dry_run:
+        results = client.redrive_queue(letters, n, dry_run=True)
+    else:
+        results = _in_batches(
+            client,
+            "replayed",
+            _count(client, letters, "ready", n),
+            lambda size, conn: client.redrive_queue(letters, size, conn=conn),
+            quiet=as_json,
+        )
+    if as_json:
+        print_json(results)
+    else:
+        names = ("letter", "would come back in") if dry_run else ("letter", "queue", "new id")
+        rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
+        print_table(names, rows, if_empty="no dead letters")
+
+
+def discard(
+    dead_ids: DeadIds = None,
+    queue: _options.QueueFilter = None,
+    n: Limit = None,
+    yes: Yes = False,
+    dsn: Dsn = "",
+    schema: Schema = _install.SCHEMA,
+    as_json: AsJson = False,
+) -> None:
+    """Permanently delete dead jobs, in one transaction."""
+    _check_selection(n, {"ids": dead_ids, "--queue": queue})
+    if queue is not None:
+        which = "all dead jobs" if n is None else f"the first {n} dead jobs"
+        confirm(f"Permanently delete {which} of {queue}?", yes=yes)
+    with open_client(dsn, schema, "admin") as client:
+        count = client.discard_dead(dead_ids or None, queue=queue, n=n)
+    if as_json:
+        print_json({"discarded": count})
+    else:
+        print(f"{pluralize(count, 'dead job')} discarded")
+
+
+def _check_selection(n: int | None, given: Mapping[str, object]) -> None:
+    """Require exactly one way of selecting jobs, and reject -n together with ids."""
+    chosen = [name for name, value in given.items() if value not in (None, [])]
+    if len(chosen) != 1:
+        *some, last = given
+        raise typer.BadParameter(
+            f"specify exactly one of {', '.join(some)} or {last}", param_hint="ID"
+        )
+    if n is not None and chosen == ["ids"]:
+        raise typer.BadParameter("cannot be combined with job ids", param_hint="-n")
+
+
+def _count(client: Client, queue: str | None, state: State, n: int | None) -> int:
+    """Return the number of matching jobs, capped at `n`."""
+    results = client.count_jobs(queue=queue, state=state)
+    count = sum(item.count for item in results)
+    return count if n is None else min(count, n)
+
+
+def _in_batches(
+    client: Client,
+    label: str,
+    total: int,
+    step: Callable[[int, Joinable], list[Item]],
+    *,
+    quiet: bool,
+) -> list[Item]:
+    """Call `step` in batches until `total` jobs are processed, all in one transaction."""
+    results: list[Item] = []
+    with (
+        progress(label, total, quiet=quiet) as show,
+        client._borrow() as conn,
+        queue_transaction(conn),
+    ):
+        while len(results) < total:
+            size = min(total - len(results), BATCH)
+            batch = step(size, conn)
+            results += batch
+            show(len(results))
+            if len(batch) < size:
+                break
+    return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
+
+
+def unblock(
+    queue: _options.Queue,
+    group: Annotated[str, typer.Argument(metavar="GROUP", help="Key of the blocked group.")],
+    dsn: Dsn = "",
+    schema: Schema = _install.SCHEMA,
+    as_json: AsJson = False,
+) -> None:
+    """Let a blocked group continue without its dead jobs. Exit with 1 if it was not blocked."""
+    with open_client(dsn, schema, "admin") as client:
+        count = client.unblock_group(queue, group)
+    if as_json:
+        print_json({"queue": queue, "group_key": group, "unblocked": count})
+    elif count:
+        print(f"group unblocked, skipping {pluralize(count, 'dead job')}")
+    else:
+        print("the group is not blocked")
+    if not count:
+        raise typer.Exit(FAILED)

@@ -1,0 +1,76 @@
+"""Arguments and options that several commands share."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Annotated, Any
+
+import typer
+
+from .. import words
+from . import _parsing
+
+
+def duration_option(description: str) -> Any:
+    """Declare an option that takes a duration."""
+    return typer.Option(parser=_parsing.duration, metavar="DURATION", help=description)
+
+
+def timestamp_option(description: str) -> Any:
+    """Declare an option that takes an ISO 8601 timestamp."""
+    return typer.Option(parser=_parsing.timestamp, metavar="TIMESTAMP", help=description)
+
+
+def integer_option(description: str, *flags: str, minimum: int | None = None) -> Any:
+    """Declare an option that takes an integer."""
+    parser = _parsing.integer(minimum)
+    return typer.Option(*flags, parser=parser, metavar="INTEGER", help=description)
+
+
+def choice_option(literal: object, metavar: str, description: str, *flags: str) -> Any:
+    """Declare an option that takes one of the values of a Literal type."""
+    return typer.Option(*flags, parser=_parsing.one_of(literal), metavar=metavar, help=description)
+
+
+Queue = Annotated[str, typer.Argument(metavar="QUEUE", help="Queue name.")]
+QueueFilter = Annotated[
+    str | None, typer.Option("--queue", "-q", help="Select the jobs of this queue.")
+]
+Payload = Annotated[
+    str | None,
+    typer.Argument(metavar="PAYLOAD", help="A JSON value, or - to read stdin. Default: {}."),
+]
+Headers = Annotated[
+    Any,
+    typer.Option(parser=_parsing.json_object, metavar="JSON", help="Metadata, as a JSON object."),
+]
+Priority = Annotated[int | None, integer_option("Jobs with a higher priority run first.")]
+Delay = Annotated[timedelta | None, duration_option("Run after this delay. Overrides --run-at.")]
+RunAt = Annotated[
+    datetime | None, timestamp_option("Run at this time, such as 2030-01-31T12:00:00Z.")
+]
+MaxAttempts = Annotated[
+    int | None, integer_option("Maximum number of attempts, including the first.")
+]
+VisibilityTimeout = Annotated[timedelta | None, duration_option("Duration of a lease.")]
+ExpiresIn = Annotated[
+    timedelta | None,
+    duration_option("Dead-letter a job still unfinished this long after it is due."),
+]
+GroupKey = Annotated[
+    str | None, typer.Option(help="Jobs with the same queue and group key run in order.")
+]
+DedupKey = Annotated[
+    str | None, typer.Option(help="Deduplicate against the queue's live job with this key.")
+]
+DedupMode = Annotated[
+    Any,
+    choice_option(words.DedupMode, "MODE", "Action on a duplicate: ignore, replace or debounce."),
+]
+DedupFor = Annotated[
+    timedelta | None,
+    duration_option("How long the key is reserved. With debounce: the quiet period."),
+]
+DedupMaxWait = Annotated[
+    timedelta | None, duration_option("With debounce: the maximum delay after the first enqueue.")
+]

@@ -1,0 +1,159 @@
+"""Prints tables that fit the width of the terminal."""
+
+from __future__ import annotations
+
+import io
+import sys
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from ._output import format_cell
+
+# Rich is imported lazily, so that commands with --json start faster.
+if TYPE_CHECKING:
+    from rich.console import Console
+    from rich.table import Table
+
+
+def console() -> Console:
+    """Return a console for stdout. Its width is not limited unless stdout is a terminal."""
+    from rich.console import Console
+
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
+    output = Console(highlight=False)
+    return output if output.is_terminal else Console(highlight=False, width=100_000)
+
+
+MIN_WIDTH = 6
+"""The width below which a text column is never truncated."""
+READABLE_WIDTH = 16
+"""Optional columns are dropped before a text column becomes narrower than this."""
+GAP = 2
+UNKNOWN = "-"
+"""Shown in place of an unknown number."""
+
+
+@dataclass(frozen=True, eq=False, slots=True)
+class _Column:
+    name: str
+    values: Sequence[object]
+
+    @property
+    def is_numeric(self) -> bool:
+        return _all_of_type(self.values, int | float | timedelta)
+
+    @property
+    def is_fixed(self) -> bool:
+        """Whether truncation would make the values useless."""
+        return self.is_numeric or _all_of_type(self.values, datetime)
+
+    @property
+    def width(self) -> int:
+        return max(map(len, [self.name, *map(format_cell, self.values)]))
+
+    @property
+    def wrapped_width(self) -> int:
+        """The width with the heading wrapped at spaces."""
+        return max(map(len, [*self.name.split(), *map(format_cell, self.values)]))
+
+    @property
+    def readable_width(self) -> int:
+        return self.wrapped_width if self.is_fixed else min(self.wrapped_width, READABLE_WIDTH)
+
+    @property
+    def variety(self) -> int:
+        """0 if the column is empty, 1 if all its values are equal, otherwise 2."""
+        distinct = set(map(format_cell, self.values))
+        return 0 if distinct <= {"", "no", UNKNOWN} else min(len(distinct), 2)
+
+
+def build_table(
+    names: Sequence[str],
+    rows: Iterable[Sequence[object]],
+    width: int,
+    *,
+    wrap: bool = False,
+    optional: Sequence[str] = (),
+) -> Table:
+    """Build a table that fits `width`. Long text is truncated, or wrapped if `wrap` is set.
+
+    Columns named in `optional` are dropped to keep text readable: empty columns first, then
+    constant ones, then the rest.
+    """
+    from rich.table import Table
+    from rich.text import Text
+
+    lines = [list(row) for row in rows]
+    columns = [_Column(name, [line[index] for line in lines]) for index, name in enumerate(names)]
+    for column in sorted(
+        (column for column in columns if column.name in optional),
+        key=lambda column: (column.variety, optional.index(column.name)),
+    ):
+        if sum(other.readable_width + GAP for other in columns) - GAP > width:
+            columns.remove(column)
+    widths = [column.width for column in columns]
+    available = width - GAP * (len(columns) - 1)
+    if sum(widths) > available:
+        widths = _narrowed(columns, available)
+    table = Table(box=None, padding=(0, GAP, 0, 0), pad_edge=False)
+    for column, size in zip(columns, widths, strict=True):
+        table.add_column(
+            Text(
+                column.name if len(column.name) <= size else column.name.replace(" ", "\n"),
+                style="bold",
+            ),
+            justify="right" if column.is_numeric else "left",
+            overflow="fold" if wrap else "ellipsis",
+            no_wrap=not wrap,
+            width=size,
+        )
+    for line in zip(*(column.values for column in columns), strict=True):
+        table.add_row(*(Text(format_cell(value)) for value in line))
+    return table
+
+
+def _narrowed(columns: Sequence[_Column], available: int) -> list[int]:
+    """Wrap the headings, then shrink the widest text columns until the table fits."""
+    widths = [column.wrapped_width for column in columns]
+    texts = [index for index, column in enumerate(columns) if not column.is_fixed]
+    while texts and sum(widths) > available:
+        widest = max(texts, key=widths.__getitem__)
+        if widths[widest] <= MIN_WIDTH:
+            break
+        widths[widest] -= 1
+    return widths
+
+
+def _all_of_type(values: Iterable[object], kind: Any) -> bool:
+    """Return whether there is at least one value and all values have the given type."""
+    given = [value for value in values if value not in (None, UNKNOWN)]
+    return bool(given) and all(
+        isinstance(value, kind) and not isinstance(value, bool) for value in given
+    )
+
+
+def print_table(
+    names: Sequence[str],
+    rows: Iterable[Sequence[object]],
+    *,
+    if_empty: str = "",
+    wrap: bool = False,
+    optional: Sequence[str] = (),
+) -> None:
+    """Print a table, as plain text unless on a terminal. `if_empty` is printed to stderr."""
+    rows = list(rows)
+    if if_empty and not rows:
+        print(if_empty, file=sys.stderr)
+        return
+    output = console()
+    table = build_table(names, rows, output.width, wrap=wrap, optional=optional)
+    if output.is_terminal:
+        output.print(table)
+        return
+    with output.capture() as capture:
+        output.print(table)
+    for line in capture.get().splitlines():
+        print(line.rstrip())
