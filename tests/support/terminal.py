@@ -1,41 +1,40 @@
 """Runs the command on a pseudo-terminal."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
 from contextlib import contextmanager
 
 from support.workers import PATIENCE
 
 
 @contextmanager
-def on_a_terminal(dsn: str, *arguments: str) -> Iterator[tuple[subprocess.Popen[bytes], int]]:
-    """Run a command as a person at a terminal would; the other end is what it shows."""
-    ours, its = pty.openpty()
+def on_a_terminal(dsn, *arguments):
+    """Start `pgq` on a pseudo-terminal. Yield the process and the controlling descriptor."""
+    controller, terminal = pty.openpty()
     command = [sys.executable, "-m", "pgq_sql.cli", *arguments]
     environment = {**os.environ, "PGQ_DSN": dsn, "TERM": "xterm", "COLUMNS": "100"}
-    process = subprocess.Popen(command, stdin=its, stdout=its, stderr=its, env=environment)
-    os.close(its)
+    process = subprocess.Popen(
+        command, stdin=terminal, stdout=terminal, stderr=terminal, env=environment
+    )
+    os.close(terminal)
     try:
-        yield process, ours
+        yield process, controller
     finally:
         process.kill()
         process.wait()
-        os.close(ours)
+        os.close(controller)
 
 
-def read_until(terminal: int, text: bytes) -> bytes:
-    """What a terminal shows up to that text."""
-    shown = b""
-    ends = time.monotonic() + PATIENCE
-    while text not in shown:
-        ready, _, _ = select.select([terminal], [], [], max(0.0, ends - time.monotonic()))
-        assert ready, f"{text!r} did not come; {shown!r} did"
-        shown += os.read(terminal, 10_000)
-    return shown
+def read_until(terminal, text):
+    """Read from the terminal until `text` appears, and return all that was read."""
+    output = b""
+    deadline = time.monotonic() + PATIENCE
+    while text not in output:
+        ready, _, _ = select.select([terminal], [], [], max(0.0, deadline - time.monotonic()))
+        assert ready, f"expected {text!r}, got {output!r}"
+        output += os.read(terminal, 10_000)
+    return output

@@ -1,45 +1,34 @@
-"""`pgq doctor`: what the database finds, and what shows only from outside of it."""
-
-from __future__ import annotations
+"""`pgq doctor`."""
 
 import json
-from collections.abc import Iterator
-from typing import Any
 
 import psycopg
 import pytest
-from typer.testing import CliRunner
 
 from pgq_sql import Client, Finding
-from pgq_sql.cli import _doctor, app
+from pgq_sql.cli import _doctor
+from support.cli import UNREACHABLE, invoke
 from support.fixtures import dbname_of
 from support.install_methods import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
-from support.servers import Connection, Server
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        yield client
-
-
-def doctor(database: str, code: int = 0) -> list[dict[str, Any]]:
-    """What it finds, in this process."""
-    result = CliRunner().invoke(app, ["doctor", f"--dsn={database}", "--json"])
+def doctor(database, code=0):
+    """Run the command and return its findings."""
+    result = invoke(database, "doctor", "--json")
     assert (result.exit_code, result.stderr) == (code, "")
-    found: list[dict[str, Any]] = json.loads(result.stdout)
-    assert all(set(one) == {"severity", "finding", "subject", "detail", "hint"} for one in found)
+    found = json.loads(result.stdout)
+    assert all(set(item) == {"severity", "finding", "subject", "detail", "hint"} for item in found)
     return found
 
 
-def test_all_is_well(database: str) -> None:
-    told = pgq(database, "doctor").out
-    assert told == "nothing found: the schema fits, notifications arrive, the clocks agree\n"
+def test_healthy_database(database):
+    result = pgq(database, "doctor").out
+    assert result == "no problems found in the schema, notifications or clocks\n"
     assert doctor(database) == []
 
 
-def test_an_error_is_a_failure(database: str, conn: Connection) -> None:
+def test_error_finding_exits_with_1(database, conn):
     conn.execute(
         "create or replace function pgq_sql.pause_queue(queue text) returns boolean"
         " language sql as $$ select true $$"
@@ -48,18 +37,18 @@ def test_an_error_is_a_failure(database: str, conn: Connection) -> None:
     assert found.code == 1
     assert "function changed" in found.out
     assert found.err == ""
-    assert "error" in {one["severity"] for one in doctor(database, 1)}
+    assert "error" in {item["severity"] for item in doctor(database, 1)}
 
 
-def test_a_warning_is_none(monkeypatch: pytest.MonkeyPatch, database: str) -> None:
+def test_warning_exits_with_0(monkeypatch, database):
     monkeypatch.setattr(
         Client, "doctor", lambda _: [Finding("warning", "backlog", "mails", "9 ready", "hire")]
     )
-    result = CliRunner().invoke(app, ["doctor", f"--dsn={database}"])
+    result = invoke(database, "doctor")
     assert (result.exit_code, "backlog" in result.output) == (0, True)
 
 
-def test_a_schema_that_does_not_fit(empty_database: str, database: str, conn: Connection) -> None:
+def test_missing_or_incompatible_schema(empty_database, database, conn):
     conn.execute("drop function pgq_sql.schema_version()")
     conn.execute(
         "create function pgq_sql.schema_version() returns text language sql as $$ select '9999' $$"
@@ -73,66 +62,55 @@ def test_a_schema_that_does_not_fit(empty_database: str, database: str, conn: Co
         assert found["hint"]
 
 
-def test_not_reachable() -> None:
-    told = pgq("host=/nowhere", "doctor", "--json", fails=True)
-    assert (told.code, told.out) == (3, "")
+def test_unreachable_database():
+    result = pgq(UNREACHABLE, "doctor", "--json", fails=True)
+    assert (result.code, result.out) == (3, "")
 
 
-def test_clocks(monkeypatch: pytest.MonkeyPatch, database: str, client: Client) -> None:
-    ahead, unsure = _doctor._ahead(client)
-    assert abs(ahead) <= unsure + 0.1
-    looks = iter([(-12.34, 0.01), (9.0, 5.0), (99.0, 80.0)])
-    monkeypatch.setattr(_doctor, "_ahead", lambda _: next(looks))
+def test_clocks(monkeypatch, database, client):
+    offset, margin = _doctor._clock_offset(client)
+    assert abs(offset) <= margin + 0.1
+    samples = iter([(-12.34, 0.01), (9.0, 5.0), (99.0, 80.0)])
+    monkeypatch.setattr(_doctor, "_clock_offset", lambda _: next(samples))
     (found,) = doctor(database)
     assert (found["severity"], found["finding"]) == ("warning", "clocks differ")
     assert "12.3 s ahead of" in found["detail"]
-    # On a slow line nobody can tell.
-    monkeypatch.setattr(_doctor, "_ahead", lambda _: (3.0, 1.5))
+    # An offset within the margin of error is not reported.
+    monkeypatch.setattr(_doctor, "_clock_offset", lambda _: (3.0, 1.5))
     assert doctor(database) == []
-    monkeypatch.setattr(_doctor, "_ahead", lambda _: (4.0, 1.5))
+    monkeypatch.setattr(_doctor, "_clock_offset", lambda _: (4.0, 1.5))
     assert "4.0 s behind" in doctor(database)[0]["detail"]
 
 
-def test_notifications_that_do_not_arrive(
-    monkeypatch: pytest.MonkeyPatch, database: str, client: Client
-) -> None:
+def test_notifications_that_do_not_arrive(monkeypatch, database, client):
     monkeypatch.setattr(_doctor, "HEARS_WITHIN", 0.1)
     monkeypatch.setattr(_doctor, "view_rows", lambda *_: [])
-    (found,) = _doctor._notifications(client)
+    (found,) = _doctor._check_notifications(client)
     assert (found.severity, found.finding) == ("warning", "no notifications")
-    assert "swallows" in found.detail
+    assert "not received" in found.detail
     assert "--listener-dsn" in found.hint
 
 
 @pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 @pytest.mark.parametrize(
-    ("mode", "patience", "told"), [("session", 60, []), ("transaction", 1, ["no notifications"])]
+    ("mode", "timeout", "expected"), [("session", 60, []), ("transaction", 1, ["no notifications"])]
 )
-def test_through_a_pooler(
-    mode: str,
-    patience: float,
-    told: list[str],
-    monkeypatch: pytest.MonkeyPatch,
-    server: Server,
-    database: str,
-) -> None:
-    monkeypatch.setattr(_doctor, "HEARS_WITHIN", patience)
+def test_through_a_pooler(mode, timeout, expected, monkeypatch, server, database):
+    monkeypatch.setattr(_doctor, "HEARS_WITHIN", timeout)
     with Pgbouncer(server, mode, size=2) as pooler:
         dsn = pooler.dsn(dbname_of(database))
         found = doctor(dsn)
-        # Nothing stays behind in the sessions that others go on with.
+        # The pooled session must not be left listening.
         with psycopg.connect(dsn, autocommit=True, prepare_threshold=None) as conn:
             left = conn.execute("select pg_listening_channels()").fetchall()
-    assert [one["finding"] for one in found] == told
+    assert [item["finding"] for item in found] == expected
     assert left == []
 
 
-def test_listen_refused(monkeypatch: pytest.MonkeyPatch, database: str, client: Client) -> None:
-    """As on a standby."""
-
-    def refuse(_: object) -> None:
+def test_listen_fails_on_a_standby(monkeypatch, database, client):
+    def reject(_):
         raise psycopg.errors.ReadOnlySqlTransaction("cannot execute LISTEN during recovery")
 
-    monkeypatch.setattr(Client, "_connect", refuse)
+    monkeypatch.setattr(Client, "_connect", reject)
     (found,) = doctor(database)
-    assert found["detail"] == "LISTEN is refused: cannot execute LISTEN during recovery"
+    assert found["detail"] == "LISTEN failed: cannot execute LISTEN during recovery"

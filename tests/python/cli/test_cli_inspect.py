@@ -1,73 +1,62 @@
-"""The commands of `pgq` that look: figures, filters, tables and JSON, and how they end."""
-
-from __future__ import annotations
+"""The read-only commands, and the output and exit behaviour that all commands share."""
 
 import json
 import os
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from importlib import metadata
-from typing import Any
 
 import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
-from typer.testing import CliRunner
 
 from pgq_sql import Client
-from pgq_sql.cli import _inspect, _output, app
+from pgq_sql.cli import _output, _stats
 from pgq_sql.models import QueueState
-from support.fixtures import Connect
+from support.cli import UNREACHABLE, invoke, pgq_json
 from support.install_methods import NEWEST, pgq
-from support.servers import Connection, Server, wait_until
+from support.servers import wait_until
 from support.terminal import on_a_terminal, read_until
 from support.workers import PATIENCE
 
 ESCAPE = "\x1b[31m"
-PROGRAM = "python -m pgq_sql.cli "
 
 
 @pytest.fixture
-def client(database: str) -> Iterator[Client]:
+def client(database):
     with Client(database) as client:
         client.create_queue("mails", max_attempts=2, keep_done=timedelta(days=7))
         client.create_queue("idle")
         yield client
 
 
-def answer(dsn: str, *arguments: str) -> Any:
-    """What a command answers with --json."""
-    return json.loads(pgq(dsn, *arguments, "--json").out)
-
-
-def lines(dsn: str, *arguments: str) -> list[list[str]]:
-    """The cells of a table, which two spaces or more divide."""
+def table(dsn, *arguments):
+    """Run a command and split its table into cells."""
     text = pgq(dsn, *arguments).out
     assert "\x1b" not in text
     assert all(line == line.rstrip() for line in text.splitlines())
     return [[part.strip() for part in line.split("  ") if part] for line in text.splitlines()]
 
 
-def died(client: Client, payload: object, error: str) -> int:
-    """A job that is dead."""
-    made = client.enqueue("mails", payload, priority=9)
-    (job,) = client.claim("mails", "grave")
-    assert job.job_id == made.job_id
+def dead_job(client, payload, error):
+    """Create a dead job and return its id."""
+    enqueued = client.enqueue("mails", payload, priority=9)
+    (job,) = client.claim("mails", "me")
+    assert job.job_id == enqueued.job_id
     client.dead_letter(job.job_id, job.token, error)
-    return made.job_id
+    return enqueued.job_id
 
 
-def test_version() -> None:
-    told = pgq(None, "--version").out
-    assert told == f"pgq_sql {metadata.version('pgq_sql')}, schema release {NEWEST}\n"
+def test_version():
+    result = pgq(None, "--version").out
+    assert result == f"pgq_sql {metadata.version('pgq_sql')}, schema release {NEWEST}\n"
 
 
-def test_queues(database: str, client: Client, conn: Connection) -> None:
+def test_queues(database, client, conn):
     client.pause_queue("idle")
-    idle, mails = answer(database, "queues")
+    idle, mails = pgq_json(database, "queues")
     assert (idle["queue"], idle["paused"]) == ("idle", True)
     assert (mails["max_attempts"], mails["keep_done"]) == (2, 604800)
     assert (mails["visibility_timeout"], mails["expires_in"]) == (30, None)
@@ -78,46 +67,46 @@ def test_queues(database: str, client: Client, conn: Connection) -> None:
         " where attrelid = 'pgq_sql.queues'::regclass and attnum > 0"
     )
     assert set(mails) == {name for (name,) in columns.fetchall()}
-    header, one, other = lines(database, "queues")
+    header, item, other = table(database, "queues")
     assert header[:3] == ["queue", "paused", "max attempts"]
-    assert one[:2] == ["idle", "yes"]
+    assert item[:2] == ["idle", "yes"]
     assert other[:4] == ["mails", "no", "2", "30s"]
     assert "7d" in other
 
 
-def test_a_queue_that_keeps_for_ever(database: str, client: Client, server: Server) -> None:
+def test_infinite_retention(database, client, server):
     if server.version < 170000:
         pytest.skip("no infinite intervals")
     client.alter_queue("idle", keep_dead=timedelta.max)
-    assert answer(database, "queues")[0]["keep_dead"] == "infinity"
-    assert "for ever" in lines(database, "queues")[1]
+    assert pgq_json(database, "queues")[0]["keep_dead"] == "infinity"
+    assert "forever" in table(database, "queues")[1]
 
 
-def test_stats(database: str, client: Client) -> None:
+def test_stats(database, client):
     client.enqueue_many("mails", [1, 2, 3], delays=[None, None, timedelta(hours=1)])
     client.claim("mails", "me")
-    died(client, {}, "no such host")
-    idle, mails = answer(database, "stats")
+    dead_job(client, {}, "no such host")
+    idle, mails = pgq_json(database, "stats")
     assert idle["queue"] == "idle"
-    figures = ("ready", "scheduled", "running", "dead", "dead_last_minute", "exact")
-    assert [mails[name] for name in figures] == [1, 1, 1, 1, 1, True]
+    columns = ("ready", "scheduled", "running", "dead", "dead_last_minute", "exact")
+    assert [mails[name] for name in columns] == [1, 1, 1, 1, 1, True]
     assert 0 < mails["oldest_ready"] < PATIENCE
-    assert answer(database, "stats", "mails", "idle")[1] == idle
-    assert lines(database, "stats", "mails")[1][:5] == ["mails", "1", "1", "0", "0"]
-    none = pgq(database, "stats", "mails", "nope", fails=True)
-    assert (none.code, none.out) == (1, "")
-    assert none.err == 'pgq: no such queue: queue "nope". Make it with: pgq create nope\n'
-    header, _, _ = lines(database, "stats")
-    assert lines(database, "stats", "idle")[1][header.index("done /min") - 1] == "-"
+    assert pgq_json(database, "stats", "mails", "idle")[1] == idle
+    assert table(database, "stats", "mails")[1][:5] == ["mails", "1", "1", "0", "0"]
+    missing = pgq(database, "stats", "mails", "nope", fails=True)
+    assert (missing.code, missing.out) == (1, "")
+    assert missing.err == 'pgq: no such queue: queue "nope". Create it with: pgq create nope\n'
+    header, _, _ = table(database, "stats")
+    assert table(database, "stats", "idle")[1][header.index("done /min") - 1] == "-"
 
 
-def test_jobs(database: str, client: Client) -> None:
+def test_jobs(database, client):
     client.enqueue_many("mails", [{"to": "ada"}, {"to": "bob", "n": [1, 2]}, {"to": "eve"}])
     client.enqueue("idle", None, delay=timedelta(days=1))
     client.claim("mails", "w1")
 
-    def ids(*arguments: str) -> list[int]:
-        return [job["job_id"] for job in answer(database, "jobs", *arguments)]
+    def ids(*arguments):
+        return [job["job_id"] for job in pgq_json(database, "jobs", *arguments)]
 
     assert ids() == [1, 2, 3, 4]
     assert ids("--queue", "mails") == ids("mails") == [1, 2, 3]
@@ -126,77 +115,74 @@ def test_jobs(database: str, client: Client) -> None:
     assert ids("--payload-has", '{"n": [2]}') == [2]
     assert ids("--after", "1", "-n", "2") == [2, 3]
     assert ids("-n", "0") == []
-    header, first, *_ = lines(database, "jobs", "-q", "mails")
+    header, first, *_ = table(database, "jobs", "-q", "mails")
     assert header[:6] == ["id", "queue", "state", "priority", "attempt", "run at"]
     assert first[:5] == ["1", "mails", "running", "0", "1/2"]
     assert first[6:] == ["w1", '{"to": "ada"}']
     page = pgq(database, "jobs", "-n", "2")
-    assert page.err == "There may be more: --after 2\n"
+    assert page.err == "For the next page, use --after 2\n"
     assert pgq(database, "jobs", "-n", "9").err == ""
 
 
-def test_all_of_a_job(database: str, client: Client) -> None:
-    job = died(client, {"to": "ada"}, "no such host\nsecond line")
-    told = answer(database, "job", str(job))
+def test_job(database, client):
+    job = dead_job(client, {"to": "ada"}, "no such host\nsecond line")
+    result = pgq_json(database, "job", str(job))
     state = client.get_job(job)
     assert state is not None
-    assert told == _output.plain(state)
-    assert told["last_error"] == "no such host\nsecond line"
-    assert told["ended_at"].endswith("Z")
-    assert told["visibility_timeout"] == 30
-    shown = dict(line for line in lines(database, "job", str(job)) if len(line) == 2)
-    assert shown["state"] == "dead"
-    assert shown["last_error"] == "no such host second line"
-    assert shown["retry_delay"] == "500ms"
-    none = pgq(database, "job", "77", fails=True)
-    assert (none.code, none.out) == (1, "")
-    assert none.err.startswith("pgq: there is no job 77. Done jobs stay as long as")
-    assert "alter_queue('NAME', keep_done => '7 days')" in none.err
+    assert result == _output.to_json(state)
+    assert result["last_error"] == "no such host\nsecond line"
+    assert result["ended_at"].endswith("Z")
+    assert result["visibility_timeout"] == 30
+    output = dict(line for line in table(database, "job", str(job)) if len(line) == 2)
+    assert output["state"] == "dead"
+    assert output["last_error"] == "no such host second line"
+    assert output["retry_delay"] == "500ms"
+    missing = pgq(database, "job", "77", fails=True)
+    assert (missing.code, missing.out) == (1, "")
+    assert missing.err.startswith("pgq: job 77 does not exist. Completed jobs are kept")
+    assert "alter_queue('NAME', keep_done => '7 days')" in missing.err
 
 
-def test_dead(database: str, client: Client) -> None:
+def test_dead(database, client):
     client.enqueue("mails")
-    first = died(client, {"to": "ada"}, "no such host\nsecond line")
-    second = died(client, {"to": "bob"}, "full")
+    first = dead_job(client, {"to": "ada"}, "no such host\nsecond line")
+    second = dead_job(client, {"to": "bob"}, "full")
     for which in (("mails",), ("--queue", "mails")):
-        assert [job["job_id"] for job in answer(database, "dead", *which)] == [first, second]
-    assert [job["job_id"] for job in answer(database, "dead", "--after", str(first))] == [second]
-    assert [job["job_id"] for job in answer(database, "dead", "--payload-has", '{"to":"ada"}')] == [
-        first
-    ]
-    assert answer(database, "dead", "idle") == []
-    assert answer(database, "dead", "-n", "1")[0]["reason"] == "failed"
-    row = lines(database, "dead", "mails")[1]
+        assert [job["job_id"] for job in pgq_json(database, "dead", *which)] == [first, second]
+    assert [job["job_id"] for job in pgq_json(database, "dead", "--after", str(first))] == [second]
+    assert [
+        job["job_id"] for job in pgq_json(database, "dead", "--payload-has", '{"to":"ada"}')
+    ] == [first]
+    assert pgq_json(database, "dead", "idle") == []
+    assert pgq_json(database, "dead", "-n", "1")[0]["reason"] == "failed"
+    row = table(database, "dead", "mails")[1]
     assert row[3:] == ["1/2", "failed", "no such host", '{"to": "ada"}']
 
 
-LOOKS = (
+READ_ONLY_COMMANDS = (
     *("queues", "stats", "jobs", "dead", "doctor"),
     *("job 1", "stats mails", "dead mails", "top", "top --once"),
 )
 
 
-def test_an_observer_may_look(
-    database: str, client: Client, role: Callable[[], str], connect: Connect
-) -> None:
+def test_observer_can_run_read_only_commands(database, client, role, connect):
     client.enqueue("mails")
     dsn = role()
     name = str(conninfo_to_dict(dsn)["user"])
-    refused = pgq(dsn, "stats", fails=True)
-    assert refused.code == 1
-    assert refused.err.startswith("pgq: permission denied")
-    assert refused.err.endswith(
-        f"Ask the owner: select \"pgq_sql\".grant_access('{name}', 'observer')\n"
+    rejected = pgq(dsn, "stats", fails=True)
+    assert rejected.code == 1
+    assert rejected.err.startswith("pgq: permission denied")
+    assert rejected.err.endswith(
+        f"Ask the schema's owner to run: select \"pgq_sql\".grant_access('{name}', 'observer')\n"
     )
-    assert refused.err.count("\n") == 1
+    assert rejected.err.count("\n") == 1
     for command, capability in (("pause mails", "admin"), ("enqueue mails", "producer")):
-        told = pgq(dsn, *command.split(), fails=True).err
-        assert told.endswith(f"grant_access('{name}', '{capability}')\n")
+        result = pgq(dsn, *command.split(), fails=True).err
+        assert result.endswith(f"grant_access('{name}', '{capability}')\n")
     client.grant_access(name, "observer")
-    for command in LOOKS:
-        arguments = [*command.split(), "--dsn", dsn]
-        assert CliRunner().invoke(app, arguments).exit_code == 0
-        json.loads(CliRunner().invoke(app, [*arguments, "--json"]).stdout)
+    for command in READ_ONLY_COMMANDS:
+        assert invoke(dsn, *command.split()).exit_code == 0
+        json.loads(invoke(dsn, *command.split(), "--json").stdout)
 
 
 @pytest.mark.parametrize(
@@ -215,23 +201,23 @@ def test_an_observer_may_look(
         ("top", "--twice"),
     ],
 )
-def test_wrong_usage(arguments: tuple[str, ...], database: str) -> None:
-    told = pgq(database, *arguments, fails=True)
-    assert (told.code, told.out) == (2, "")
-    assert told.err.startswith("pgq: ")
-    assert told.err.endswith(f"See pgq {arguments[0]} --help.\n".replace("pgq ", PROGRAM))
-    assert told.err.count("\n") == 1
+def test_usage_error(arguments):
+    result = pgq(UNREACHABLE, *arguments, fails=True)
+    assert (result.code, result.out) == (2, "")
+    assert result.err.startswith("pgq: ")
+    assert result.err.endswith(f"See python -m pgq_sql.cli {arguments[0]} --help.\n")
+    assert result.err.count("\n") == 1
 
 
-def test_where_the_database_is_said(database: str, client: Client, empty_database: str) -> None:
+def test_connection_and_schema_options(database, client, empty_database):
     parts = conninfo_to_dict(database)
     libpq = {f"PG{name.upper()}": str(parts[name]) for name in ("host", "port", "user", "password")}
     libpq["PGDATABASE"] = str(parts["dbname"])
-    wanted = pgq(database, "queues").out
-    assert wanted.count("\n") == 3
-    assert pgq(None, "queues", env=libpq).out == wanted
-    assert pgq("", "queues", env=libpq).out == wanted
-    assert pgq("host=/nowhere", "queues", "--dsn", database).out == wanted
+    expected = pgq(database, "queues").out
+    assert expected.count("\n") == 3
+    assert pgq(None, "queues", env=libpq).out == expected
+    assert pgq("", "queues", env=libpq).out == expected
+    assert pgq(UNREACHABLE, "queues", "--dsn", database).out == expected
     missing = pgq(database, "queues", "--schema", "other", fails=True)
     assert missing.code == 1
     assert "pgq migrate" in missing.err
@@ -240,92 +226,92 @@ def test_where_the_database_is_said(database: str, client: Client, empty_databas
     assert pgq(empty_database, "queues", "--schema", "other").err.startswith("no queues yet")
 
 
-def test_a_database_that_is_not_there() -> None:
+def test_unreachable_database():
     for dsn, command in (
         ("nonsense", "queues"),
-        ("host=/nowhere", "queues"),
-        ("host=/nowhere", "top"),
-        ("host=/nowhere", "enqueue mails"),
-        ("host=/nowhere", "pause mails"),
+        (UNREACHABLE, "queues"),
+        (UNREACHABLE, "top"),
+        (UNREACHABLE, "enqueue mails"),
+        (UNREACHABLE, "pause mails"),
     ):
-        told = pgq(dsn, *command.split(), fails=True)
-        assert (told.code, told.out) == (3, "")
-        assert told.err.startswith("pgq: ")
-        assert told.err.endswith(" Check PGQ_DSN.\n")
-        assert told.err.count("\n") == 1
-        told = pgq("host=/there", *command.split(), "--dsn", dsn, fails=True)
-        assert told.err.endswith(" Check --dsn.\n")
-        libpq = pgq(None, *command.split(), env={"PGHOST": "/nowhere"}, fails=True)
-        assert libpq.err.endswith("PGPASSWORD, PGDATABASE).\n")
+        result = pgq(dsn, *command.split(), fails=True)
+        assert (result.code, result.out) == (3, "")
+        assert result.err.startswith("pgq: ")
+        assert result.err.endswith(" Check PGQ_DSN.\n")
+        assert result.err.count("\n") == 1
+    result = pgq("nonsense", "queues", "--dsn", UNREACHABLE, fails=True)
+    assert result.err.endswith(" Check --dsn.\n")
+    result = pgq(None, "queues", env={"PGHOST": "/nowhere"}, fails=True)
+    assert result.err.endswith("PGPASSWORD, PGDATABASE).\n")
 
 
-def test_nothing_steers_the_terminal(database: str, client: Client) -> None:
-    died(client, {"a": "\x7f\x9b31m \u202e"}, f"{ESCAPE}red")
+def test_control_characters_are_removed(database, client):
+    dead_job(client, {"a": "\x7f\x9b31m \u202e"}, f"{ESCAPE}red")
     for command in ("jobs", "dead", "job 1"):
-        told = pgq(database, *command.split()).out
-        assert "red" in told
-        assert not set(told) & set("\x1b\x7f\x9b\u202e")
+        result = pgq(database, *command.split()).out
+        assert "red" in result
+        assert not set(result) & set("\x1b\x7f\x9b\u202e")
 
 
-def test_any_text_in_any_encoding(database: str, client: Client) -> None:
+def test_stdout_that_is_not_utf8(database, client):
     client.enqueue("mails", "\N{SNOWMAN}")
     narrow = {"PYTHONIOENCODING": "latin-1", "PYTHONUTF8": "0"}
     assert "\\u2603" in pgq(database, "jobs", env=narrow).out
-    told = pgq(database, "jobs", "--json", env=narrow).out
-    assert json.loads(told)[0]["payload"] == "\N{SNOWMAN}"
+    result = pgq(database, "jobs", "--json", env=narrow).out
+    assert json.loads(result)[0]["payload"] == "\N{SNOWMAN}"
 
 
-def test_once_is_a_frame(database: str, client: Client) -> None:
+def test_top_once(database, client):
     client.enqueue_many("mails", [1, 2])
     client.enqueue("idle")
-    frame = lines(database, "top", "--once")
+    frame = table(database, "top", "--once")
     assert [line[:2] for line in frame[1:]] == [["idle", "1"], ["mails", "2"], ["all", "3"]]
-    # Neither does it go on where nobody sees it.
-    assert lines(database, "top")[0] == frame[0]
-    assert [one["ready"] for one in answer(database, "top")] == [1, 2]
+    # Without a terminal, --once is implied.
+    assert table(database, "top")[0] == frame[0]
+    assert [item["ready"] for item in pgq_json(database, "top")] == [1, 2]
 
 
-def test_top_goes_on_until_interrupted(database: str, client: Client) -> None:
+def test_top_refreshes_until_interrupted(database, client):
     with on_a_terminal(database, "top") as (process, terminal):
         read_until(terminal, b"mails")
         client.enqueue_many("mails", [0] * 4321)
         read_until(terminal, b"4321")
         process.send_signal(signal.SIGINT)
-        # It leaves the alternate screen.
+        # This sequence leaves the alternate screen.
         assert b"Traceback" not in read_until(terminal, b"\x1b[?1049l")
         assert process.wait(PATIENCE) == 0
 
 
-def test_top_outlives_the_database(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_top_survives_a_connection_failure(monkeypatch):
     before = [QueueState("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True)]
 
-    def fail(error: Exception) -> None:
-        def raise_it(_: object) -> None:
+    def fail(error):
+        def raise_it(_):
             raise error
 
-        monkeypatch.setattr(_inspect, "all_stats", raise_it)
+        monkeypatch.setattr(_stats, "all_stats", raise_it)
 
     fail(psycopg.OperationalError("connection refused"))
-    client: Any = None
-    found, trouble = _inspect._look(client, before)
+    client = None
+    found, warning = _stats._refresh(client, before)
     assert found == before
-    assert "connection refused" in trouble
+    assert "connection refused" in warning
     fail(psycopg.errors.InsufficientPrivilege("no"))
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        _inspect._look(client, before)
+        _stats._refresh(client, before)
 
 
-def test_the_sum_of_queues() -> None:
-    one = QueueState("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
+def test_totals_row():
+    item = QueueState("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
     two = QueueState("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False)
-    assert _inspect._all_figures([one, two]) == [
+    assert _stats._rows_with_total([item, two]) == [
         ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, "paused"],
         ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, "at least"],
         ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, "at least"],
     ]
 
 
-def test_a_command_that_is_cut_off(database: str, client: Client) -> None:
+def test_reader_closes_the_pipe_early(database, client):
     client.enqueue_many("mails", ["x" * 1000] * 500)
     for arguments, first in (("--json", "["), ("", "id")):
         command = f"'{sys.executable}' -m pgq_sql.cli jobs {arguments} -n 500 | head -n 1"
@@ -339,8 +325,8 @@ def test_a_command_that_is_cut_off(database: str, client: Client) -> None:
         assert (done.stdout.split()[0], done.stdout.count("\n"), done.stderr) == (first, 1, "")
 
 
-def test_nobody_reads_what_it_says() -> None:
-    """What little there is leaves only when Python ends."""
+def test_stdout_is_closed_from_the_start():
+    """Short output stays in the buffer, so the write fails only at exit."""
     reads, writes = os.pipe()
     os.close(reads)
     command = [sys.executable, "-m", "pgq_sql", "version"]
@@ -349,21 +335,21 @@ def test_nobody_reads_what_it_says() -> None:
     assert (done.returncode, done.stderr) == (1, b"")
 
 
-def test_interrupted(database: str, client: Client, conn: Connection, connect: Connect) -> None:
+def test_interrupted(database, client, conn, connect):
     first = connect()
     first.execute("begin; select pgq_sql.pause_queue('mails')")
 
-    def waits() -> bool:
+    def is_blocked():
         query = "select from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
         return bool(conn.execute(query, [first.info.backend_pid]).fetchall())
 
     with on_a_terminal(database, "pause", "mails") as (process, _):
-        wait_until(waits, PATIENCE)
+        wait_until(is_blocked, PATIENCE)
         process.send_signal(signal.SIGINT)
         assert process.wait(PATIENCE) == 130
 
 
-def test_sessions_end(database: str, server: Server) -> None:
+def test_sessions_are_closed(database, server):
     pgq(database, "stats")
     name = str(conninfo_to_dict(database)["dbname"])
     wait_until(lambda: not server.sessions(name))

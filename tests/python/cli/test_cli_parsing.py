@@ -1,6 +1,4 @@
-"""What `pgq` reads from a command line, and how its tables fit a terminal."""
-
-from __future__ import annotations
+"""Parsing of command-line values, table layout and error messages."""
 
 import io
 import json
@@ -11,66 +9,69 @@ import pytest
 import typer
 from rich.console import Console
 
-from pgq_sql.cli import _base, _output, _parsing
+from pgq_sql.cli import _base, _output, _parsing, _tables
+from support.cli import UNREACHABLE
 from support.install_methods import pgq
 
 
-def test_a_narrow_terminal_keeps_the_numbers() -> None:
+def test_a_narrow_terminal_keeps_the_numbers():
     row = (123456789, "a" * 50, datetime(2030, 1, 1, tzinfo=UTC), "b" * 80, timedelta(seconds=90))
     console = Console(file=io.StringIO(), width=60, force_terminal=True, color_system=None)
-    for whole in (False, True):
-        table = _output.grid(("id", "queue", "due at", "payload", "age"), [row], 60, whole=whole)
+    for wrap in (False, True):
+        table = _tables.build_table(
+            ("id", "queue", "due at", "payload", "age"), [row], 60, wrap=wrap
+        )
         with console.capture() as capture:
             console.print(table)
-        shown = capture.get()
-        assert all(text in shown for text in ("123456789", "2030-01-01T00:00:00Z", "1m30s"))
-        assert (shown.count("\n") == 2) != whole
-        assert (shown.count("a") == 50 + 4) == whole
+        output = capture.get()
+        assert all(text in output for text in ("123456789", "2030-01-01T00:00:00Z", "1m30s"))
+        assert (output.count("\n") == 2) != wrap
+        assert (output.count("a") == 50 + 4) == wrap
 
 
-def shown(names: tuple[str, ...], rows: list[tuple[object, ...]], width: int) -> str:
-    """A table of which worker, attempt and due at may go."""
+def render(names, rows, width):
+    """Render a table whose worker, attempt and due at columns are optional."""
     console = Console(file=io.StringIO(), width=width, force_terminal=True, color_system=None)
-    spare = ("worker", "attempt", "due at")
+    optional = ("worker", "attempt", "due at")
     with console.capture() as capture:
-        console.print(_output.grid(names, rows, width, spare=spare))
+        console.print(_tables.build_table(names, rows, width, optional=optional))
     return capture.get()
 
 
-def test_columns_give_way_before_texts_that_are_read() -> None:
+def test_optional_columns_are_dropped_to_keep_text_readable():
     names = ("id", "worker", "attempt", "due at", "error")
     due = datetime(2030, 1, 1, tzinfo=UTC)
-    rows: list[tuple[object, ...]] = [(1, "w" * 30, "1/3", due, "e" * 40)]
+    rows = [(1, "w" * 30, "1/3", due, "e" * 40)]
     rows.append((2, "v" * 30, "1/3", due + timedelta(days=1), "e" * 40))
-    wide = shown(names, rows, 200)
+    wide = render(names, rows, 200)
     assert all(name in wide for name in names)
-    # What is the same in all goes first, and then as it is named.
-    for width, gone in (
+    # Constant columns are dropped first, then the others in the order listed.
+    for width, dropped in (
         (60, ["attempt"]),
         (59, ["worker", "attempt"]),
         (42, ["worker", "attempt"]),
     ):
-        assert [name for name in names if name not in shown(names, rows, width)] == gone
-    assert "due at" not in shown(names, rows, 41)
-    narrow = shown(names, rows, 30)
+        assert [name for name in names if name not in render(names, rows, width)] == dropped
+    assert "due at" not in render(names, rows, 41)
+    narrow = render(names, rows, 30)
     assert narrow.split()[:2] == ["id", "error"]
     assert "e" * 20 in narrow
-    # What says nothing goes before anything else.
+    # An empty column is dropped before any other.
     rows = [(1, None, "1/3", due, "e" * 40), (2, None, "2/3", due, "e" * 40)]
-    assert [name for name in names if name not in shown(names, rows, 58)] == ["worker"]
+    assert [name for name in names if name not in render(names, rows, 58)] == ["worker"]
 
 
-def test_heads_wrap_where_they_do_not_fit() -> None:
+def test_headings_wrap():
     names = ("queue", "dead letter queue", "keep done")
-    told = shown(names, [("mails", "letters", timedelta(days=7))], 24)
-    heads = [*("dead", "letter", "keep"), *("queue", "queue", "done")]
-    assert told.split() == [*heads, "mails", "letters", "7d"]
+    result = render(names, [("mails", "letters", timedelta(days=7))], 24)
+    headings = [*("dead", "letter", "keep"), *("queue", "queue", "done")]
+    assert result.split() == [*headings, "mails", "letters", "7d"]
 
 
-def test_integers() -> None:
+def test_integers():
     assert [_parsing.integer()(text) for text in ("7", "-3", 5)] == [7, -3, 5]
     for text in ("", "x", "1.0", "1_0", "9" * 20, "٣"):
-        with pytest.raises(typer.BadParameter, match="no number"):
+        with pytest.raises(typer.BadParameter, match="not an integer"):
             _parsing.integer()(text)
     with pytest.raises(typer.BadParameter, match="-1 is less than 0"):
         _parsing.integer(0)("-1")
@@ -83,58 +84,62 @@ def test_integers() -> None:
         *(("1h30m", 5400), ("2w", 1209600), ("0s", 0), ("1.5s", 1.5)),
     ],
 )
-def test_durations(text: str, seconds: float) -> None:
+def test_durations(text, seconds):
     span = _parsing.duration(text)
     assert span == timedelta(seconds=seconds)
-    assert _parsing.duration(_output.brief(span)) == span
+    assert _parsing.duration(_output.format_duration(span)) == span
 
 
 @pytest.mark.parametrize(
     "text", ["", "10", "s", "10 s", "-1s", "1y", "1h-1m", "٣s", "9" * 30 + "d"]
 )
-def test_no_durations(text: str) -> None:
+def test_invalid_durations(text):
     with pytest.raises(typer.BadParameter):
         _parsing.duration(text)
 
 
-def test_instants() -> None:
-    assert _parsing.instant("2030-01-31T12:00:00Z") == datetime(2030, 1, 31, 12, tzinfo=UTC)
-    assert _output.plain(_parsing.instant("2030-01-31T12:00:00+01:00")) == "2030-01-31T11:00:00Z"
+def test_timestamps():
+    assert _parsing.timestamp("2030-01-31T12:00:00Z") == datetime(2030, 1, 31, 12, tzinfo=UTC)
+    assert (
+        _output.to_json(_parsing.timestamp("2030-01-31T12:00:00+01:00")) == "2030-01-31T11:00:00Z"
+    )
     for text in ("2030-01-31T12:00:00", "tomorrow", "2030-01-31"):
         with pytest.raises(typer.BadParameter):
-            _parsing.instant(text)
+            _parsing.timestamp(text)
 
 
-def test_usage_in_plain_words(database: str) -> None:
+def test_usage_messages():
     for arguments, message in (
-        (("job", "x"), "invalid value for 'ID': x is no number."),
+        (("job", "x"), "invalid value for 'ID': x is not an integer"),
         (("jobs", "-n", "-1"), "invalid value for '-n': -1 is less than 0."),
-        (("jobs", "--after", "9" * 20), f"invalid value for '--after': {'9' * 20} is no number."),
-        (("purge", "mails"), "needs --yes where nobody can be asked: Remove every job of mails"),
+        (
+            ("jobs", "--after", "9" * 20),
+            f"invalid value for '--after': {'9' * 20} is not an integer",
+        ),
+        (("purge", "mails"), "--yes is required when stdin is not a terminal: Permanently delete"),
         (("enqueue", "q", "--many", "/nowhere"), "/nowhere: no such file or directory."),
     ):
-        assert message in pgq(database, *arguments, fails=True).err
+        assert message in pgq(UNREACHABLE, *arguments, fails=True).err
 
 
-def test_nothing_there(empty_database: str) -> None:
-    pgq(empty_database, "migrate")
+def test_empty_lists(database):
     for command, message in (
-        ("queues", "no queues yet; make one with: pgq create NAME\n"),
-        ("stats", "no queues yet; make one with: pgq create NAME\n"),
-        ("jobs", "no such jobs\n"),
-        ("dead", "no such dead jobs\n"),
+        ("queues", "no queues yet; create one with: pgq create NAME\n"),
+        ("stats", "no queues yet; create one with: pgq create NAME\n"),
+        ("jobs", "no matching jobs\n"),
+        ("dead", "no matching dead jobs\n"),
     ):
-        told = pgq(empty_database, command)
-        assert (told.out, told.err) == ("", message)
-        told = pgq(empty_database, command, "--json")
-        assert (json.loads(told.out), told.err) == ([], "")
+        result = pgq(database, command)
+        assert (result.out, result.err) == ("", message)
+        result = pgq(database, command, "--json")
+        assert (json.loads(result.out), result.err) == ([], "")
 
 
-def test_a_server_that_ends_is_not_reachable() -> None:
-    for error, code in (
+def test_which_errors_mean_unreachable():
+    for error, expected in (
         (psycopg.OperationalError("gone"), True),
         (psycopg.errors.AdminShutdown("terminating"), True),
         (psycopg.errors.QueryCanceled("timeout"), False),
         (psycopg.errors.UniqueViolation("twice"), False),
     ):
-        assert _base.lost(error) == code
+        assert _base.is_unreachable(error) == expected

@@ -1,61 +1,44 @@
 """`pgq schedules`, and the schedules of `pgq worker`."""
 
-from __future__ import annotations
-
-import json
-import sys
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
-from typer.testing import CliRunner
 
-from pgq_sql import Client
-from pgq_sql.cli import app
-from support.install_methods import pgq, run
+from support.cli import assert_usage_error, pgq_json
+from support.install_methods import pgq
 
-
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("reports")
-        yield client
+ADD = ("schedules", "add", "nightly", "q", '{"a": 1}', "--cron", "30 2 * * *")
 
 
-ADD = ("schedules", "add", "nightly", "reports", '{"a": 1}', "--cron", "30 2 * * *")
-
-
-def test_a_schedule_s_life(database: str, client: Client) -> None:
-    assert pgq(database, "schedules").err.startswith("no schedules yet; make one with: pgq ")
+def test_add_list_pause_resume_remove(database, client):
+    assert pgq(database, "schedules").err.startswith("no schedules yet; create one with: pgq ")
     zone = ("--timezone", "Europe/Berlin")
     assert pgq(database, *ADD, *zone).out.startswith('schedule "nightly" runs next at 20')
-    assert pgq(database, *ADD, *zone).out.startswith('schedule "nightly" was so already, and runs')
-    assert json.loads(pgq(database, *ADD, *zone, "--json").out)["changed"] is False
-    told = pgq(database, "schedules").out
-    assert told.splitlines()[1].startswith("nightly  reports  30 2 * * *  Europe/Berlin  20")
-    assert pgq(database, "schedules", "list").out == told
+    assert pgq(database, *ADD, *zone).out.startswith('schedule "nightly" is unchanged and runs')
+    assert pgq_json(database, *ADD, *zone)["changed"] is False
+    result = pgq(database, "schedules").out
+    assert result.splitlines()[1].startswith("nightly  q      30 2 * * *  Europe/Berlin  20")
+    assert pgq(database, "schedules", "list").out == result
 
     assert pgq(database, "schedules", "pause", "nightly").out == 'schedule "nightly" paused\n'
-    assert "paused already" in pgq(database, "schedules", "pause", "nightly").out
+    assert "already paused" in pgq(database, "schedules", "pause", "nightly").out
     assert pgq(database, "schedules").out.rstrip().endswith("paused")
     assert pgq(database, "schedules", "resume", "nightly").out == 'schedule "nightly" resumed\n'
-    gone = json.loads(pgq(database, "schedules", "remove", "nightly", "x", "--json").out)
+    gone = pgq_json(database, "schedules", "remove", "nightly", "x")
     assert gone == [{"name": "nightly", "changed": True}, {"name": "x", "changed": False}]
 
 
-def test_every_option(database: str, client: Client) -> None:
+def test_every_option(database, client):
     pgq(
-        *(database, "schedules", "add", "often", "reports", "--every", "90m", "--priority", "3"),
+        *(database, "schedules", "add", "often", "q", "--every", "90m", "--priority", "3"),
         *("--misfire", "all", "--misfire-window", "1d", "--overlap", "skip", "--expires-in", "1h"),
         *("--max-attempts", "2", "--visibility-timeout", "5m", "--headers", '{"h": 1.50}'),
     )
-    client.schedule("other", "reports", cron="@daily", retry_jitter=(0.5, 1))
-    often, other = json.loads(pgq(database, "schedules", "--json").out)
+    client.schedule("other", "q", cron="@daily", retry_jitter=(0.5, 1))
+    often, other = pgq_json(database, "schedules")
     assert (
         often.items()
         >= {
             "name": "often",
-            "queue": "reports",
+            "queue": "q",
             "cron": None,
             "every": 5400.0,
             "payload": {},
@@ -75,7 +58,7 @@ def test_every_option(database: str, client: Client) -> None:
     assert other["retry_jitter"] == [0.5, 1.0]
 
 
-def test_next(database: str, client: Client) -> None:
+def test_next(database, client):
     after = ("--after", "2027-03-27T12:00:00Z", "-n", "2")
     assert pgq(
         *(database, "schedules", "next", "--cron", "30 2 * * *", "--timezone", "Europe/Berlin"),
@@ -86,18 +69,23 @@ def test_next(database: str, client: Client) -> None:
         "2027-03-29T00:30:00Z  Mon 2027-03-29 02:30:00",
     ]
     pgq(database, *ADD)
-    told = json.loads(pgq(database, "schedules", "next", "nightly", *after, "--json").out)
-    assert told == ["2027-03-28T02:30:00Z", "2027-03-29T02:30:00Z"]
+    result = pgq_json(database, "schedules", "next", "nightly", *after)
+    assert result == ["2027-03-28T02:30:00Z", "2027-03-29T02:30:00Z"]
     assert pgq(database, "schedules", "next", "--cron", "0 0 30 2 *").err == "never\n"
 
 
-def test_what_cannot_be(database: str, client: Client) -> None:
-    told = pgq(database, "schedules", "next", "x", fails=True)
-    assert (told.code, told.err) == (1, 'pgq: there is no schedule "x". See: pgq schedules\n')
-    told = pgq(database, "schedules", "add", "x", "reports", "--cron", "* * L * *", fails=True)
-    assert told.err.startswith('pgq: cron expression is not valid: day of month "l". It is 1 to 31')
-    told = pgq(database, "schedules", "pause", "x", fails=True)
-    assert told.err.startswith('pgq: no such schedule: schedule "x".')
+def test_errors(database, client):
+    result = pgq(database, "schedules", "next", "x", fails=True)
+    assert (result.code, result.err) == (
+        1,
+        'pgq: schedule "x" does not exist. See: pgq schedules\n',
+    )
+    result = pgq(database, "schedules", "add", "x", "q", "--cron", "* * L * *", fails=True)
+    assert result.err.startswith(
+        'pgq: cron expression is not valid: day of month "l". It is 1 to 31'
+    )
+    result = pgq(database, "schedules", "pause", "x", fails=True)
+    assert result.err.startswith('pgq: no such schedule: schedule "x".')
 
 
 @pytest.mark.parametrize(
@@ -105,32 +93,31 @@ def test_what_cannot_be(database: str, client: Client) -> None:
     [
         "add",
         "add x",
-        "add x reports {",
-        "add x reports --every 5",
-        "add x reports --every 1h --misfire some",
-        "add x reports --every 1h --overlap no",
+        "add x q {",
+        "add x q --every 5",
+        "add x q --every 1h --misfire some",
+        "add x q --every 1h --overlap no",
         "remove",
         "next x --cron @daily",
         "next --cron @daily -n -1",
         "--json list",
     ],
 )
-def test_wrong_usage(command: str, database: str, client: Client) -> None:
-    result = CliRunner().invoke(app, ["schedules", *command.split()], env={"PGQ_DSN": database})
-    assert result.exit_code == 2, result.output
+def test_usage_error(command):
+    assert_usage_error(f"schedules {command}")
 
 
-def test_a_worker_declares_them(database: str, client: Client, tmp_path: Path) -> None:
+def test_worker_applies_schedules(database, client, tmp_path):
     (tmp_path / "jobs.py").write_text(
         "from datetime import timedelta\n"
         "from pgq_sql import Schedule\n"
-        "HANDLERS = {'reports': print}\n"
-        "SCHEDULES = [Schedule('often', 'reports', every=timedelta(days=1))]\n"
+        "HANDLERS = {'q': print}\n"
+        "SCHEDULES = [Schedule('often', 'q', every=timedelta(days=1))]\n"
     )
-    command = (sys.executable, "-m", "pgq_sql.cli", "worker", "jobs:HANDLERS", "--until-idle")
-    told = run(*command, "--schedules", "jobs:SCHEDULES", dsn=database, cwd=tmp_path)
-    assert "schedule often: as declared from now on" in told.err
+    command = ("worker", "jobs:HANDLERS", "--until-idle")
+    result = pgq(database, *command, "--schedules", "jobs:SCHEDULES", cwd=tmp_path)
+    assert "schedule often: as declared from now on" in result.err
     assert "often" in pgq(database, "schedules").out
-    wrong = run(*command, "--schedules", "jobs:HANDLERS", dsn=database, cwd=tmp_path, fails=True)
+    wrong = pgq(database, *command, "--schedules", "jobs:HANDLERS", cwd=tmp_path, fails=True)
     assert wrong.code == 2
-    assert "jobs:HANDLERS: is not a list of Schedule" in wrong.err
+    assert "jobs:HANDLERS: must be a list of Schedule" in wrong.err

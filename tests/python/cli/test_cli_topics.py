@@ -1,10 +1,7 @@
 """The commands of `pgq` for topics."""
 
-from __future__ import annotations
-
 import inspect
 import json
-from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
@@ -14,44 +11,38 @@ from pgq_sql.cli import _topics
 from support.install_methods import pgq
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("mails")
-        client.create_queue("audit")
-        yield client
+def test_subscribe_publish_unsubscribe(database, client):
+    client.create_queue("audit")
 
-
-def test_a_course_of_them(database: str, client: Client) -> None:
-    def say(*arguments: str) -> str:
+    def run(*arguments):
         return pgq(database, *arguments).out
 
-    assert say("subscriptions") == ""
-    assert say("publish", "orders.paid") == "0 queues reached\n"
-    assert say("subscribe", "orders.*", "mails") == 'queue "mails" listens to orders.*\n'
-    assert say("subscribe", "orders.*", "mails") == 'queue "mails" listened already to orders.*\n'
-    told = json.loads(say("subscribe", "#", "audit", "--json"))
-    assert told == {"pattern": "#", "queue": "audit", "changed": True}
-    assert [line.split() for line in say("subscriptions").splitlines()] == [
+    assert run("subscriptions") == ""
+    assert run("publish", "orders.paid") == "published to 0 queues\n"
+    assert run("subscribe", "orders.*", "q") == 'queue "q" subscribed to orders.*\n'
+    assert run("subscribe", "orders.*", "q") == 'queue "q" was already subscribed to orders.*\n'
+    result = json.loads(run("subscribe", "#", "audit", "--json"))
+    assert result == {"pattern": "#", "queue": "audit", "changed": True}
+    assert [line.split() for line in run("subscriptions").splitlines()] == [
         ["pattern", "queue"],
         ["#", "audit"],
-        ["orders.*", "mails"],
+        ["orders.*", "q"],
     ]
-    told = json.loads(say("subscriptions", "--topic", "users.new", "--json"))
-    assert told == [{"pattern": "#", "queue": "audit"}]
-    assert say("publish", "orders.paid", '{"order": 7}') == "2 queues reached\n"
-    assert say("unsubscribe", "#", "audit") == 'queue "audit" listens no more to #\n'
-    assert say("unsubscribe", "#", "audit") == 'queue "audit" did not listen to #\n'
-    assert json.loads(say("publish", "orders.new", "--json")) == {
+    result = json.loads(run("subscriptions", "--topic", "users.new", "--json"))
+    assert result == [{"pattern": "#", "queue": "audit"}]
+    assert run("publish", "orders.paid", '{"order": 7}') == "published to 2 queues\n"
+    assert run("unsubscribe", "#", "audit") == 'queue "audit" unsubscribed from #\n'
+    assert run("unsubscribe", "#", "audit") == 'queue "audit" was not subscribed to #\n'
+    assert json.loads(run("publish", "orders.new", "--json")) == {
         "topic": "orders.new",
         "queues": 1,
     }
-    jobs = client.list_jobs(queue="mails")
+    jobs = client.list_jobs(queue="q")
     assert [job.payload for job in jobs] == [{"order": 7}, {}]
 
 
-def test_every_option_of_publish_is_stored(database: str, client: Client) -> None:
-    client.subscribe("#", "mails")
+def test_every_option_of_publish_is_stored(database, client):
+    client.subscribe("#", "q")
     pgq(
         *(database, "publish", "a.b", "[1]", "--priority", "-3", "--delay", "1h"),
         *("--headers", '{"a": 1}', "--dedup-key", "k", "--dedup-mode", "replace"),
@@ -64,8 +55,8 @@ def test_every_option_of_publish_is_stored(database: str, client: Client) -> Non
     assert job.expires_at == job.run_at + timedelta(days=2)
 
 
-def test_a_window(database: str, client: Client) -> None:
-    client.subscribe("#", "mails")
+def test_debounce(database, client):
+    client.subscribe("#", "q")
     for payload in ("1", "2"):
         pgq(
             *(database, "publish", "a", payload, "--dedup-key", "k", "--dedup-mode", "debounce"),
@@ -76,16 +67,16 @@ def test_a_window(database: str, client: Client) -> None:
     assert job.run_at - job.enqueued_at == timedelta(minutes=1)
 
 
-def test_strict(database: str, client: Client) -> None:
-    client.subscribe("a", "mails")
-    told = pgq(database, "publish", "b", "--strict", fails=True)
-    assert told.code == 1
-    assert told.err.startswith('pgq: no queue has subscribed to the topic: topic "b".')
+def test_strict(database, client):
+    client.subscribe("a", "q")
+    result = pgq(database, "publish", "b", "--strict", fails=True)
+    assert result.code == 1
+    assert result.err.startswith('pgq: no queue has subscribed to the topic: topic "b".')
 
 
 @pytest.mark.parametrize("name", ["publish", "subscribe", "unsubscribe"])
-def test_an_option_for_each_argument(name: str) -> None:
-    ours = set(inspect.signature(getattr(_topics, name)).parameters)
-    theirs = set(inspect.signature(getattr(Client, name)).parameters)
-    assert theirs - ours <= {"self", "options", "conn"}
-    assert ours - theirs == {"dsn", "schema", "as_json"}
+def test_an_option_for_each_argument(name):
+    options = set(inspect.signature(getattr(_topics, name)).parameters)
+    parameters = set(inspect.signature(getattr(Client, name)).parameters)
+    assert parameters - options <= {"self", "options", "conn"}
+    assert options - parameters == {"dsn", "schema", "as_json"}

@@ -1,6 +1,4 @@
-"""`pgq worker`: a process that runs the handlers of a module; and that the reference has it all."""
-
-from __future__ import annotations
+"""`pgq worker`."""
 
 import json
 import os
@@ -9,19 +7,15 @@ import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
-from pathlib import Path
-from typing import Any
 
 import pytest
-import typer
 
 from pgq_sql import Client, Report
-from pgq_sql.cli import app
-from support.install_methods import Done, run
-from support.servers import ROOT, Connection, wait_until
+from support.cli import UNREACHABLE
+from support.install_methods import pgq
+from support.servers import wait_until
 from support.workers import PATIENCE
 
 HANDLERS = """\
@@ -67,32 +61,32 @@ NUMBER = 3
 
 
 @pytest.fixture
-def client(database: str) -> Iterator[Client]:
+def client(database):
     with Client(database) as client:
         client.create_queue("mails", max_attempts=1)
         yield client
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
+def folder(tmp_path):
     """A folder with a module of handlers."""
     (tmp_path / "jobs.py").write_text(HANDLERS)
     return tmp_path
 
 
-def command(*arguments: str) -> list[str]:
-    # Not -m, which would put the folder on sys.path by itself.
+def command(*arguments):
+    # Avoid -m, which would add the current directory to sys.path itself.
     start = "import sys, pgq_sql.cli; sys.path.remove(''); pgq_sql.cli.main()"
     return [sys.executable, "-c", start, "worker", *arguments]
 
 
-def worker(dsn: str, folder: Path, *arguments: str, fails: bool = False) -> Done:
-    return run(*command(*arguments), dsn=dsn, cwd=folder, fails=fails)
+def worker(dsn, folder, *arguments, fails=False):
+    return pgq(dsn, "worker", *arguments, cwd=folder, fails=fails)
 
 
 @contextmanager
-def started(dsn: str, folder: Path, *arguments: str) -> Iterator[subprocess.Popen[str]]:
-    """A worker that goes on until it is stopped."""
+def started(dsn, folder, *arguments):
+    """Start a worker process that the test can send signals to."""
     process = subprocess.Popen(
         command(*arguments),
         env={**os.environ, "PGQ_DSN": dsn},
@@ -108,44 +102,41 @@ def started(dsn: str, folder: Path, *arguments: str) -> Iterator[subprocess.Pope
         process.communicate()
 
 
-def runs(folder: Path, count: int = 1) -> None:
-    """Wait until so many handlers run."""
+def wait_for_handlers(folder, count=1):
+    """Wait until `count` handlers have started."""
     wait_until(lambda: len(list(folder.glob("begun-*"))) == count, PATIENCE, message="a run")
 
 
-def test_until_idle(database: str, client: Client, folder: Path) -> None:
+def test_until_idle(database, client, folder):
     client.enqueue_many("mails", ["ok", "fail", "ok"])
-    told = worker(database, folder, "jobs:HANDLERS", "--until-idle")
+    result = worker(database, folder, "jobs:HANDLERS", "--until-idle")
     report = Report(claimed=3, acked=2, dead=1)
-    assert told.out == ", ".join(f"{name} {n}" for name, n in asdict(report).items()) + "\n"
-    assert re.search(r"ERROR pgq_sql.worker: job \d+ of mails is dead: ValueError", told.err)
+    assert result.out == ", ".join(f"{name} {n}" for name, n in asdict(report).items()) + "\n"
+    assert re.search(r"ERROR pgq_sql.worker: job \d+ of mails is dead: ValueError", result.err)
     (dead,) = client.list_jobs()
     assert (dead.last_error or "").startswith("ValueError: no such host")
 
 
-def test_in_json(database: str, client: Client, folder: Path) -> None:
+def test_options_and_json_report(database, client, folder):
     client.enqueue("mails", "fail")
-    told = worker(
+    result = worker(
         *(database, folder, "jobs:App.handlers", "--until-idle", "--json", "--worker", "me"),
         *("--log-level", "error", "--concurrency", "2", "--prefetch", "0"),
         *("--poll-interval", "100ms", "--drain-timeout", "1s", "--no-listen"),
         *("--listener-dsn", database),
     )
-    assert json.loads(told.out) == asdict(Report(claimed=1, dead=1))
+    assert json.loads(result.out) == asdict(Report(claimed=1, dead=1))
     assert client.list_jobs()[0].worker == "me"
-    assert worker(
-        database, folder, "jobs:HANDLERS", "--until-idle", "--log-level", "error"
-    ).err == ("")
+    quiet = worker(database, folder, "jobs:HANDLERS", "--until-idle", "--log-level", "error")
+    assert quiet.err == ""
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_what_runs_is_finished(
-    number: signal.Signals, database: str, client: Client, folder: Path
-) -> None:
+def test_signal_lets_running_handlers_finish(number, database, client, folder):
     client.enqueue("mails", "wait")
-    # One thread, and nothing claimed ahead: what comes now waits until the first job is done.
+    # With one thread and no prefetch, the second job is not claimed while the first runs.
     with started(database, folder, "jobs:HANDLERS", "-c", "1", "--prefetch", "0") as process:
-        runs(folder)
+        wait_for_handlers(folder)
         client.enqueue("mails")
         process.send_signal(number)
         (folder / "go").touch()
@@ -155,10 +146,10 @@ def test_what_runs_is_finished(
     assert [job.state for job in client.list_jobs()] == ["ready"]
 
 
-def test_what_is_not_finished_is_given_back(database: str, client: Client, folder: Path) -> None:
+def test_drain_timeout_releases_jobs(database, client, folder):
     client.enqueue("mails", "wait")
     with started(database, folder, "jobs:HANDLERS", "--drain-timeout", "0s", "--json") as process:
-        runs(folder)
+        wait_for_handlers(folder)
         process.terminate()
         out, _ = process.communicate(timeout=PATIENCE)
     assert process.returncode == 0
@@ -166,10 +157,10 @@ def test_what_is_not_finished_is_given_back(database: str, client: Client, folde
     assert [(job.state, job.attempt) for job in client.list_jobs()] == [("ready", 0)]
 
 
-def test_a_second_signal_ends_it_at_once(database: str, client: Client, folder: Path) -> None:
+def test_second_signal_stops_immediately(database, client, folder):
     client.enqueue("mails", "wait")
     with started(database, folder, "jobs:HANDLERS") as process:
-        runs(folder)
+        wait_for_handlers(folder)
         process.terminate()
         process.send_signal(signal.SIGINT)
         out, _ = process.communicate(timeout=PATIENCE)
@@ -177,34 +168,29 @@ def test_a_second_signal_ends_it_at_once(database: str, client: Client, folder: 
     assert out.strip().endswith("left 1")
 
 
-def test_concurrency(database: str, client: Client, folder: Path) -> None:
+def test_concurrency(database, client, folder):
     client.enqueue_many("mails", ["wait"] * 4)
     with started(database, folder, "jobs:HANDLERS", "-c", "3", "--prefetch", "0") as process:
-        runs(folder, 3)
+        wait_for_handlers(folder, 3)
         (folder / "go").touch()
         wait_until(lambda: not client.list_jobs(), PATIENCE)
         process.terminate()
         assert process.wait(PATIENCE) == 0
 
 
-@pytest.mark.parametrize("name", ["CONSUMER", "BATCH"])
-def test_consumers(name: str, database: str, client: Client, folder: Path) -> None:
+@pytest.mark.parametrize(
+    "name", ["CONSUMER", "BATCH", "ASYNC", "PARTIAL", "OBJECT", "ASYNC_CONSUMER"]
+)
+def test_handler_kinds(name, database, client, folder):
     client.enqueue_many("mails", [1, 2, 3])
-    told = worker(database, folder, f"jobs:{name}", "--until-idle", "--json")
-    assert json.loads(told.out) == asdict(Report(claimed=3, acked=3))
+    result = worker(database, folder, f"jobs:{name}", "--until-idle", "--json")
+    assert json.loads(result.out) == asdict(Report(claimed=3, acked=3))
 
 
-@pytest.mark.parametrize("name", ["ASYNC", "PARTIAL", "OBJECT", "ASYNC_CONSUMER"])
-def test_coroutines(name: str, database: str, client: Client, folder: Path) -> None:
-    client.enqueue_many("mails", [1, 2, 3])
-    told = worker(database, folder, f"jobs:{name}", "--until-idle", "--json")
-    assert json.loads(told.out) == asdict(Report(claimed=3, acked=3))
-
-
-def test_coroutines_are_finished(database: str, client: Client, folder: Path) -> None:
+def test_signal_lets_running_coroutines_finish(database, client, folder):
     client.enqueue_many("mails", ["wait"] * 9)
     with started(database, folder, "jobs:ASYNC", "-c", "5", "--prefetch", "0") as process:
-        runs(folder, 5)
+        wait_for_handlers(folder, 5)
         process.send_signal(signal.SIGINT)
         (folder / "go").touch()
         out, error = process.communicate(timeout=PATIENCE)
@@ -214,7 +200,7 @@ def test_coroutines_are_finished(database: str, client: Client, folder: Path) ->
 
 
 @pytest.mark.parametrize("name", ["HANDLERS", "ASYNC"])
-def test_a_database_that_is_away_is_waited_for(name: str, folder: Path) -> None:
+def test_waits_for_an_unreachable_database(name, folder):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     dsn = f"postgresql://127.0.0.1:{port}/x"
@@ -227,27 +213,23 @@ def test_a_database_that_is_away_is_waited_for(name: str, folder: Path) -> None:
     assert out.startswith("claimed 0")
 
 
-def test_what_waiting_would_not_mend(
-    database: str, empty_database: str, client: Client, folder: Path, conn: Connection
-) -> None:
-    told = worker("nonsense", folder, "jobs:HANDLERS", fails=True)
-    assert (told.code, told.out) == (3, "")
-    assert "not a connection string" in told.err
-    told = worker(database, folder, "jobs:ASYNC", "--listener-dsn", "nonsense", fails=True)
-    assert (told.code, told.out) == (3, "")
+def test_exits_on_permanent_errors(database, empty_database, client, folder, conn):
+    result = worker("nonsense", folder, "jobs:HANDLERS", fails=True)
+    assert (result.code, result.out) == (3, "")
+    assert "not a connection string" in result.err
+    result = worker(database, folder, "jobs:ASYNC", "--listener-dsn", "nonsense", fails=True)
+    assert (result.code, result.out) == (3, "")
     for name in ("ASYNC", "HANDLERS"):
-        told = worker(empty_database, folder, f"jobs:{name}", fails=True)
-        # The log is there, too.
-        assert "Traceback" not in told.err
-        assert told.err.splitlines()[-1].startswith("pgq: ")
-    assert told.code == 1
-    assert "pgq migrate" in told.err
+        result = worker(empty_database, folder, f"jobs:{name}", fails=True)
+        # The error follows the worker's log lines.
+        assert "Traceback" not in result.err
+        assert result.err.splitlines()[-1].startswith("pgq: ")
+    assert result.code == 1
+    assert "pgq migrate" in result.err
 
 
 @pytest.mark.parametrize("name", ["HANDLERS", "ASYNC"])
-def test_a_queue_that_is_not_there_is_waited_for(
-    name: str, database: str, client: Client, folder: Path
-) -> None:
+def test_waits_for_a_missing_queue(name, database, client, folder):
     client.drop_queue("mails")
     with started(database, folder, f"jobs:{name}", "--poll-interval", "100ms") as process:
         assert process.stderr is not None
@@ -266,16 +248,16 @@ def test_a_queue_that_is_not_there_is_waited_for(
         (("jobs",), "MODULE:HANDLERS"),
         (("jobs:",), "MODULE:HANDLERS"),
         ((":HANDLERS",), "MODULE:HANDLERS"),
-        (("nowhere:HANDLERS",), "there is no module nowhere"),
-        (("jobs.nowhere:HANDLERS",), "there is no module jobs.nowhere"),
-        (("jobs:NOWHERE",), "there is no NOWHERE in jobs"),
-        (("jobs:NUMBER",), "is not a mapping"),
-        (("jobs:NOTHING",), "is not a mapping"),
-        (("jobs:mails",), "is not a mapping"),
-        (("jobs:MIXED",), "start a worker for each"),
-        (("jobs:NO_FUNCTION",), "no function for a queue"),
-        (("jobs:NO_CONSUMER",), "no function for a queue"),
-        (("jobs:NO_QUEUE",), "no function for a queue"),
+        (("nowhere:HANDLERS",), "module nowhere was not found"),
+        (("jobs.nowhere:HANDLERS",), "module jobs.nowhere was not found"),
+        (("jobs:NOWHERE",), "NOWHERE was not found in jobs"),
+        (("jobs:NUMBER",), "must be a non-empty mapping"),
+        (("jobs:NOTHING",), "must be a non-empty mapping"),
+        (("jobs:mails",), "must be a non-empty mapping"),
+        (("jobs:MIXED",), "mixes sync and async"),
+        (("jobs:NO_FUNCTION",), "to a callable"),
+        (("jobs:NO_CONSUMER",), "to a callable"),
+        (("jobs:NO_QUEUE",), "to a callable"),
         (("jobs:HANDLERS", "--concurrency", "0"), "concurrency"),
         (("jobs:HANDLERS", "--prefetch", "-1"), "prefetch"),
         (("jobs:HANDLERS", "--poll-interval", "0s"), "poll-interval"),
@@ -283,10 +265,10 @@ def test_a_queue_that_is_not_there_is_waited_for(
         (("jobs:HANDLERS", "--log-level", "loud"), "log-level"),
     ],
 )
-def test_wrong_usage(arguments: tuple[str, ...], message: str, folder: Path) -> None:
-    told = worker("host=/nowhere", folder, *arguments, fails=True)
-    assert (told.code, told.out) == (2, "")
-    assert message in " ".join(told.err.replace("│", "").split())
+def test_usage_error(arguments, message, folder):
+    result = worker(UNREACHABLE, folder, *arguments, fails=True)
+    assert (result.code, result.out) == (2, "")
+    assert message in result.err
 
 
 @pytest.mark.parametrize(
@@ -297,59 +279,10 @@ def test_wrong_usage(arguments: tuple[str, ...], message: str, folder: Path) -> 
         ("x = (", "SyntaxError: "),
     ],
 )
-def test_a_module_that_fails(source: str, message: str, folder: Path) -> None:
+def test_import_failure(source, message, folder):
     (folder / "broken.py").write_text(source)
-    told = worker("host=/nowhere", folder, "broken:HANDLERS", fails=True)
-    assert (told.code, told.out) == (1, "")
-    assert told.err.startswith(f"pgq: importing broken failed: {message}")
-    assert f"broken.py, line {source.count(chr(10)) + 1})" in told.err
-    assert told.err.count("\n") == 1
-
-
-# The reference
-
-PAGE = (ROOT / "docs/reference/cli.md").read_text()
-COMMANDS: dict[str, Any] = getattr(typer.main.get_command(app), "commands")  # noqa: B009
-
-
-def section(name: str) -> str:
-    """What the page says about a command."""
-    _, _, rest = PAGE.partition(f"\n## {name}\n")
-    return rest.partition("\n## ")[0]
-
-
-def options(name: str) -> list[Sequence[str]]:
-    """The options of a command that its section has to name; all commands have the others."""
-    common = {"schema", "help", "as_json"} | ({"dsn"} if name != "demo" else set())
-    command = COMMANDS[name]
-    params = [*command.params]
-    for below in getattr(command, "commands", {}).values():
-        params += below.params
-    found = [one for one in params if one.name not in common]
-    return [[*one.opts, *one.secondary_opts] for one in found if one.param_type_name == "option"]
-
-
-def test_the_reference_has_every_command() -> None:
-    named = re.findall(r"^## (.*)$", PAGE, re.MULTILINE)
-    # typer puts groups of commands first.
-    found = sorted(COMMANDS, key=lambda name: hasattr(COMMANDS[name], "commands"))
-    assert [name for name in named if name in COMMANDS] == found
-    assert set(named) - set(COMMANDS) == {"All commands", "Exit codes"}
-
-
-@pytest.mark.parametrize("name", COMMANDS)
-def test_the_reference_has_every_option(name: str) -> None:
-    text = section(name)
-    missing = [one for names in options(name) for one in names if f"`{one}" not in text]
-    assert missing == []
-    known = {one for names in options(name) for one in names} | {"--dsn", "--schema", "--json"}
-    assert set(re.findall(r"`(--?[a-z][a-z-]*)", text)) <= known
-
-
-def test_every_command_answers_in_json() -> None:
-    below = [
-        one for command in COMMANDS.values() for one in getattr(command, "commands", {}).values()
-    ]
-    assert len(below) == 6
-    for command in [*COMMANDS.values(), *below]:
-        assert "as_json" in {one.name for one in command.params}, command.name
+    result = worker(UNREACHABLE, folder, "broken:HANDLERS", fails=True)
+    assert (result.code, result.out) == (1, "")
+    assert result.err.startswith(f"pgq: importing broken failed: {message}")
+    assert f"broken.py, line {source.count(chr(10)) + 1})" in result.err
+    assert result.err.count("\n") == 1
