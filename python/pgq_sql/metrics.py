@@ -17,7 +17,7 @@ from prometheus_client.registry import Collector
 
 from . import AsyncWorker, Client, PgqError, QueueState, Worker
 from .client._views import all_stats
-from .worker._decorators import HandlerKind, Work, around, jobs_of
+from .worker._decorators import HandlerT, Work, jobs_of, wrap_handler
 from .worker._reconnect import Outage
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
@@ -56,7 +56,7 @@ class QueueMetrics(Collector):
         except (psycopg.Error, PgqError) as error:
             self._outage.failed("metrics", error)
             return [_up(0)]
-        self._outage.over("metrics")
+        self._outage.recovered("metrics")
         return [_up(1), *_gauges(states)]
 
 
@@ -77,9 +77,9 @@ class WorkerMetrics(Collector):
         return [claimed, jobs]
 
 
-def timed(handler: HandlerKind) -> HandlerKind:
+def timed(handler: HandlerT) -> HandlerT:
     """The handler with its runs measured in `pgq_job_seconds`, also those that fail."""
-    return around(handler, _measured)
+    return wrap_handler(handler, _measured)
 
 
 @contextmanager

@@ -28,7 +28,7 @@ from opentelemetry.util.types import AttributeValue
 
 from . import AsyncClient, Client, DeadLetter, Job, Retry, Snooze
 from ._db._caller_transaction import AsyncJoinable, Joinable
-from .worker._decorators import HandlerKind, Work, around, jobs_of
+from .worker._decorators import HandlerT, Work, jobs_of, wrap_handler
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -51,9 +51,9 @@ class TracedClient(Client):
     def _rows(self, conn: Joinable | None, function: str, **arguments: object) -> list[Row]:
         if function not in SENDS:
             return super()._rows(conn, function, **arguments)
-        with _sending(function, arguments) as sent:
+        with _sending(function, arguments) as on_rows:
             rows = super()._rows(conn, function, **arguments)
-            sent(rows)
+            on_rows(rows)
             return rows
 
 
@@ -65,19 +65,19 @@ class TracedAsyncClient(AsyncClient):
     ) -> list[Row]:
         if function not in SENDS:
             return await super()._rows(conn, function, **arguments)
-        with _sending(function, arguments) as sent:
+        with _sending(function, arguments) as on_rows:
             rows = await super()._rows(conn, function, **arguments)
-            sent(rows)
+            on_rows(rows)
             return rows
 
 
-def traced(handler: HandlerKind) -> HandlerKind:
+def traced(handler: HandlerT) -> HandlerT:
     """The handler with a span around each of its runs.
 
     It is a function or coroutine function that takes a job, or a batch. With options, so:
     `Consumer(traced(handler), …)`. Code in it finds the span as the current one.
     """
-    return around(handler, _processing)
+    return wrap_handler(handler, _processing)
 
 
 @contextmanager
@@ -91,21 +91,21 @@ def _sending(
     count = len(payloads) if isinstance(payloads, Sequence) else 1
     given = arguments["headers"]
     headers = [given] if not many else list(given) if _is_list(given) else [None] * count
-    own = [_span_context(_extracted(one)) for one in headers]
+    own = [_span_context(_extract_context(one)) for one in headers]
     links = [Link(one) for one in own if one is not None]
     attributes: dict[str, AttributeValue] = {BATCH: count} if many else {}
-    where = str(arguments[SENDS[function]])
-    with _span("send", where, SpanKind.PRODUCER, attributes, links) as span:
+    destination = str(arguments[SENDS[function]])
+    with _span("send", destination, SpanKind.PRODUCER, attributes, links) as span:
         carrier: dict[str, str] = {}
         propagate.inject(carrier)
         if carrier and (given is None or _is_list(given) if many else True):
             with_context = [
-                one if found is not None else _with(carrier, one)
+                one if found is not None else _merge_headers(carrier, one)
                 for one, found in zip(headers, own, strict=True)
             ]
             arguments["headers"] = with_context if many else with_context[0]
 
-        def sent(rows: Sequence[Row]) -> None:
+        def on_rows(rows: Sequence[Row]) -> None:
             if function == "enqueue":
                 job_id, outcome = rows[0]
                 span.set_attributes({MESSAGE_ID: str(job_id), OUTCOME: outcome})
@@ -113,9 +113,9 @@ def _sending(
                 span.set_attribute(BATCH, rows[0][0])
 
         try:
-            yield sent
+            yield on_rows
         except BaseException as error:
-            _failed(span, error)
+            _record_error(span, error)
             raise
 
 
@@ -129,7 +129,7 @@ def _processing(work: Work) -> Iterator[Callable[[object], None]]:
         if single
         else {BATCH: len(jobs)}
     )
-    contexts = [_extracted(job.headers) for job in jobs]
+    contexts = [_extract_context(job.headers) for job in jobs]
     links = [
         Link(found, None if single else {MESSAGE_ID: str(job.job_id)})
         for job, context in zip(jobs, contexts, strict=True)
@@ -142,20 +142,20 @@ def _processing(work: Work) -> Iterator[Callable[[object], None]]:
     try:
         with _span("process", jobs[0].queue, SpanKind.CONSUMER, attributes, links) as span:
 
-            def done(answer: object) -> None:
+            def on_result(result: object) -> None:
                 if single:
                     span.set_attribute(DISPOSITION, "ack")
-                elif isinstance(answer, Sequence):
-                    for job, one in zip(jobs, answer, strict=False):
+                elif isinstance(result, Sequence):
+                    for job, one in zip(jobs, result, strict=False):
                         if isinstance(one, BaseException):
-                            _ended_by(span, one, {MESSAGE_ID: str(job.job_id)})
+                            _record_unless_deferred(span, one, {MESSAGE_ID: str(job.job_id)})
 
             try:
-                yield done
+                yield on_result
             except BaseException as error:
-                if (wish := _wish(error)) is not None:
-                    span.set_attribute(DISPOSITION, wish)
-                _ended_by(span, error)
+                if (disposition := _disposition(error)) is not None:
+                    span.set_attribute(DISPOSITION, disposition)
+                _record_unless_deferred(span, error)
                 raise
     finally:
         current.detach(token)
@@ -190,7 +190,7 @@ def _is_list(value: object) -> TypeGuard[Sequence[object]]:
     return isinstance(value, Sequence) and not isinstance(value, str | bytes)
 
 
-def _wish(error: BaseException) -> str | None:
+def _disposition(error: BaseException) -> str | None:
     match error:
         case Retry():
             return "retry"
@@ -201,14 +201,14 @@ def _wish(error: BaseException) -> str | None:
     return None
 
 
-def _ended_by(
+def _record_unless_deferred(
     span: Span, error: BaseException, attributes: Mapping[str, AttributeValue] | None = None
 ) -> None:
     if not isinstance(error, Retry | Snooze):
-        _failed(span, error, attributes)
+        _record_error(span, error, attributes)
 
 
-def _failed(
+def _record_error(
     span: Span, error: BaseException, attributes: Mapping[str, AttributeValue] | None = None
 ) -> None:
     kind = type(error)
@@ -223,7 +223,7 @@ def _failed(
     span.set_status(Status(StatusCode.ERROR, text))
 
 
-class _Texts(Getter[Mapping[str, object]]):
+class _HeaderGetter(Getter[Mapping[str, object]]):
     """Reads headers, in which a producer may have put any JSON."""
 
     def get(self, carrier: Mapping[str, object], key: str) -> list[str] | None:
@@ -234,14 +234,14 @@ class _Texts(Getter[Mapping[str, object]]):
         return list(carrier)
 
 
-_TEXTS = _Texts()
+_HEADER_GETTER = _HeaderGetter()
 
 
-def _extracted(headers: object) -> Context:
+def _extract_context(headers: object) -> Context:
     """The context that came with a job; an empty one if it has none that can be read."""
     if not isinstance(headers, Mapping):
         return Context()
-    return propagate.extract(headers, Context(), _TEXTS)
+    return propagate.extract(headers, Context(), _HEADER_GETTER)
 
 
 def _span_context(context: Context) -> trace.SpanContext | None:
@@ -249,7 +249,7 @@ def _span_context(context: Context) -> trace.SpanContext | None:
     return found if found.is_valid else None
 
 
-def _with(carrier: Mapping[str, str], headers: object) -> object:
+def _merge_headers(carrier: Mapping[str, str], headers: object) -> object:
     if headers is None:
         return dict(carrier)
     return {**carrier, **headers} if isinstance(headers, Mapping) else headers

@@ -12,7 +12,7 @@ from datetime import timedelta
 from typing import Any
 
 from pgq_sql import DeadLetter, Retry, Snooze
-from pgq_sql.worker._settlements import LONGEST
+from pgq_sql.worker._settlements import MAX_DELAY
 from support.unusual_exceptions import (
     CASES,
     HOUR,
@@ -186,14 +186,14 @@ def _attribute_error() -> object:
 DELAYS: dict[str, Any] = {
     "nothing": timedelta(0),
     "the least": timedelta(microseconds=1),
-    "the most": LONGEST,
+    "the most": MAX_DELAY,
 }
 WRONG: dict[str, Any] = {
     "a text": "soon",
     "a number": 5,
     "negative": timedelta(seconds=-1),
     "the end of time": timedelta.max,
-    "more than the database knows": LONGEST + timedelta(milliseconds=1),
+    "more than the database knows": MAX_DELAY + timedelta(milliseconds=1),
     "hostile": hostile("Odd", __lt__=failing(KeyboardInterrupt())),
 }
 

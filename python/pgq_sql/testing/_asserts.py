@@ -11,11 +11,11 @@ from ..errors import translated
 from ..models import JobState
 from ..words import State
 
-ENDED = frozenset({"dead", "done", "cancelled"})
+FINAL_STATES = frozenset({"dead", "done", "cancelled"})
 
-PAGE = 1000
-MOST_LISTED = 20
-WIDEST = 200
+PAGE_SIZE = 1000
+MAX_LISTED = 20
+MAX_WIDTH = 200
 
 
 def every_job(
@@ -28,7 +28,7 @@ def every_job(
     """All pages of `list_jobs`."""
     after = 0
     while page := client.list_jobs(
-        queue=queue, state=state, payload_has=payload_has, after=after, n=PAGE
+        queue=queue, state=state, payload_has=payload_has, after=after, n=PAGE_SIZE
     ):
         yield from page
         after = page[-1].job_id
@@ -51,7 +51,7 @@ def enqueued(
     jobs = [
         job
         for job in every_job(client, queue=queue, state=state, payload_has=part)
-        if state is not None or job.state not in ENDED
+        if state is not None or job.state not in FINAL_STATES
     ]
     if payload is not None:
         whole = _stored(client, payload)
@@ -76,8 +76,10 @@ def assert_enqueued(
     jobs = enqueued(client, queue, payload=payload, payload_has=payload_has, state=state)
     if bool(jobs) if n is None else len(jobs) == n:
         return jobs
-    wanted = _wanted(n, queue, payload, payload_has, state)
-    raise AssertionError(f"expected {wanted}, found {len(jobs) or 'none'}\n{_there(client, jobs)}")
+    wanted = _describe_filter(n, queue, payload, payload_has, state)
+    raise AssertionError(
+        f"expected {wanted}, found {len(jobs) or 'none'}\n{_describe_jobs(client, jobs)}"
+    )
 
 
 def assert_not_enqueued(
@@ -102,39 +104,41 @@ def _stored(client: Client, payload: object) -> object:
     return stored
 
 
-def _wanted(
+def _describe_filter(
     n: int | None, queue: str | None, payload: object, payload_has: object, state: State | None
 ) -> str:
     words = ["a" if n is None else "no" if n == 0 else str(n)]
     words += [state] if state else []
     words.append("job" if n in (None, 1) else "jobs")
     words += [f"in {queue}"] if queue else []
-    words += [f"with payload {_short(payload)}"] if payload is not None else []
-    words += [f"whose payload has {_short(payload_has)}"] if payload_has is not None else []
+    words += [f"with payload {_abbreviate(payload)}"] if payload is not None else []
+    words += [f"whose payload has {_abbreviate(payload_has)}"] if payload_has is not None else []
     return " ".join(words)
 
 
-def _there(client: Client, found: Sequence[JobState]) -> str:
+def _describe_jobs(client: Client, found: Sequence[JobState]) -> str:
     """What is in the database, ended jobs too: often the job is there, but not as expected."""
-    jobs = list(islice(every_job(client), MOST_LISTED + 1))
+    jobs = list(islice(every_job(client), MAX_LISTED + 1))
     if not jobs:
         return "there are no jobs at all"
     ids = {job.job_id for job in found}
-    lines = [f"{'*' if job.job_id in ids else ' '} {_line(job)}" for job in jobs[:MOST_LISTED]]
-    if len(jobs) > MOST_LISTED:
+    lines = [
+        f"{'*' if job.job_id in ids else ' '} {_describe_job(job)}" for job in jobs[:MAX_LISTED]
+    ]
+    if len(jobs) > MAX_LISTED:
         lines.append("  and more")
     return "\n".join(["there are:", *lines])
 
 
-def _line(job: JobState) -> str:
+def _describe_job(job: JobState) -> str:
     line = f"job {job.job_id} in {job.queue}, {job.state}"
     if job.state == "scheduled":
         line += f" for {job.run_at:%Y-%m-%d %H:%M:%S}Z"
     if job.last_error:
-        line += f" ({job.last_error.partition(chr(10))[0][:WIDEST]})"
-    return f"{line}: {_short(job.payload)}"
+        line += f" ({job.last_error.partition(chr(10))[0][:MAX_WIDTH]})"
+    return f"{line}: {_abbreviate(job.payload)}"
 
 
-def _short(value: object) -> str:
+def _abbreviate(value: object) -> str:
     text = json.dumps(value, ensure_ascii=False, default=repr)
-    return text if len(text) <= WIDEST else f"{text[: WIDEST - 1]}…"
+    return text if len(text) <= MAX_WIDTH else f"{text[: MAX_WIDTH - 1]}…"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
@@ -12,24 +13,34 @@ from functools import partial
 from ..client import AsyncClient, Client
 from ..models import Job
 from ..worker import AsyncWorker, Worker
-from ..worker._async_runner import AsyncBatch, AsyncHandlers, AsyncRunningJob
-from ..worker._consumers import AnyConsumer, BatchConsumer, Handlers
-from ..worker._jobs import Batch, Hand, HeldJob, RunningJob
+from ..worker._async_jobs import AsyncBatch, AsyncRunningJob
+from ..worker._call_timeout import CallTimeout
+from ..worker._consumers import AnyConsumer, AsyncHandlers, BatchConsumer, Handlers
+from ..worker._jobs import Batch, HeldJob, RunningJob
 from ..worker._leases import Leases
-from ..worker._outcomes import TOO_LARGE, outcome
-from ..worker._polling import Source
+from ..worker._outcomes import outcome
+from ..worker._polling import QueuePoller
 from ..worker._reconnect import Outage
-from ..worker._round_trip import Ask, Exchange
-from ..worker._settlements import DeadLetter, Retry, Settlement, Snooze, ended, failed, unreadable
-from ..worker._watchdog import Patience, Watch
+from ..worker._round_trip import ClaimRequest, RoundTrip
+from ..worker._settlements import (
+    DeadLetter,
+    Retry,
+    Settlement,
+    Snooze,
+    from_exception,
+    from_result,
+)
+from ..worker._settler import Settler
+from ..worker._transaction import WorkerContext
+from ..worker._watchdog import Watchdog
 from ._asserts import every_job
 
 log = logging.getLogger("pgq_sql.testing")
 
-RUNAWAY = 1000
+MAX_RUNS = 1000
 """Runs after which a drain without a limit is taken for one that never ends."""
 
-PATIENCE = 5.0
+CLOSE_TIMEOUT = 5.0
 
 
 class Runaway(AssertionError):
@@ -115,19 +126,21 @@ def drain(
     """
     # Never run: it refuses what a worker refuses, and names the claims as a worker does.
     worker = Worker(client, handlers)
-    with closing(_Bench(worker, RunningJob, client, limit, with_scheduled, reraise)) as bench:
-        while (job := bench.claim()) is not None:
+    with closing(
+        _InlineWorker(worker, RunningJob, client, limit, with_scheduled, reraise)
+    ) as inline:
+        while (job := inline.claim()) is not None:
             assert isinstance(job, RunningJob)
-            consumer = bench.consumers[job.queue]
+            consumer = inline.consumers[job.queue]
             try:
-                answer = consumer.handler(
+                result = consumer.handler(
                     Batch([job]) if isinstance(consumer, BatchConsumer) else job
                 )
             except BaseException as error:
-                bench.end(failed(consumer, [job], error)[0], error)
+                inline.finish(from_exception(consumer, [job], error)[0], error)
             else:
-                bench.end(ended(consumer, [job], answer)[0])
-        return Drained(tuple(bench.runs))
+                inline.finish(from_result(consumer, [job], result)[0])
+        return Drained(tuple(inline.runs))
 
 
 async def async_drain(
@@ -145,29 +158,31 @@ async def async_drain(
     worker = AsyncWorker(client, handlers)
     with (
         closing(worker._client),
-        closing(_Bench(worker, AsyncRunningJob, client, limit, with_scheduled, reraise)) as bench,
+        closing(
+            _InlineWorker(worker, AsyncRunningJob, client, limit, with_scheduled, reraise)
+        ) as inline,
     ):
-        while (job := bench.claim()) is not None:
+        while (job := inline.claim()) is not None:
             assert isinstance(job, AsyncRunningJob)
-            consumer = bench.consumers[job.queue]
+            consumer = inline.consumers[job.queue]
             try:
-                answer = await consumer.handler(
+                result = await consumer.handler(
                     AsyncBatch([job]) if isinstance(consumer, BatchConsumer) else job
                 )
             except BaseException as error:
-                bench.end(failed(consumer, [job], error)[0], error)
+                inline.finish(from_exception(consumer, [job], error)[0], error)
             else:
-                bench.end(ended(consumer, [job], answer)[0])
-        return Drained(tuple(bench.runs))
+                inline.finish(from_result(consumer, [job], result)[0])
+        return Drained(tuple(inline.runs))
 
 
-class _Bench:
+class _InlineWorker:
     """A worker's parts, put together for one thread."""
 
     def __init__(
         self,
         worker: Worker | AsyncWorker,
-        job_kind: Callable[..., HeldJob],
+        job_type: Callable[..., HeldJob],
         transactions: Client | AsyncClient,
         limit: int | None,
         with_scheduled: bool,
@@ -182,32 +197,42 @@ class _Bench:
         self._client = worker._client
         self._client.check()
         self.consumers: Mapping[str, AnyConsumer] = worker._consumers
-        self._sources = [Source(name, PATIENCE, one) for name, one in self.consumers.items()]
-        self._watch = Watch()
-        patience = Patience(self._watch)
-        make_job = partial(job_kind, _hand=Hand(transactions, patience))
-        self._exchange = Exchange(self._client._tolerant(), worker.worker, make_job, patience)
+        self._pollers = [QueuePoller(name, math.inf, one) for name, one in self.consumers.items()]
+        self._watchdog = Watchdog()
+        call_timeout = CallTimeout(self._watchdog)
+        make_job = partial(job_type, _context=WorkerContext(transactions, call_timeout))
+        self._round_trip = RoundTrip(
+            self._client._tolerant(), worker.worker, make_job, call_timeout
+        )
         # A handler may stop at a breakpoint for longer than its lease.
-        self._leases = Leases(self._client, Outage(log, self._watch), self, self._watch, patience)
+        self._leases = Leases(
+            self._client, Outage(log, self._watchdog), self, self._watchdog, call_timeout
+        )
+        self._settler = Settler(self._round_trip, self._leases, log)
 
     def claim(self) -> HeldJob | None:
-        """The next job to run; None: it is enough."""
-        while (job := self._next()) is not None and (failure := unreadable(job)) is not None:
-            self.end(failure)
-        return job
+        """Claim the next job to run, or return None if the drain is complete."""
+        while len(self.runs) != self._limit:
+            sent_at = time.monotonic()
+            request = self._claim_ready()
+            if request is None:
+                if self._with_scheduled and self._promote():
+                    continue
+                return None
+            (job,) = request.jobs
+            self._leases.add([job], sent_at)
+            if self._limit is None and len(self.runs) == MAX_RUNS:
+                self._settle(Settlement(job, "release"))
+                raise Runaway(
+                    f"job {job.job_id} in queue {job.queue} is still ready after {MAX_RUNS} runs"
+                )
+            failures = self._settler.take_unreadable(request, sent_at)
+            if not failures:
+                return job
+            self.finish(failures[0])
+        return None
 
-    def _next(self) -> HeldJob | None:
-        if len(self.runs) == self._limit:
-            return None
-        job = self._ready()
-        while job is None and self._with_scheduled and self._promote():
-            job = self._ready()
-        if job is not None and self._limit is None and len(self.runs) == RUNAWAY:
-            self._settle(Settlement(job, "release"))
-            raise Runaway(f"{RUNAWAY} runs, and there is still job {job.job_id} of {job.queue}")
-        return job
-
-    def end(self, settlement: Settlement, raised: BaseException | None = None) -> None:
+    def finish(self, settlement: Settlement, raised: BaseException | None = None) -> None:
         """Settle a job that has run; raise again what is to come out."""
         outcome = self._settle(settlement)
         error = None if outcome in {"acked", "lost"} else settlement.error
@@ -219,50 +244,38 @@ class _Bench:
 
     def close(self) -> None:
         """Renew no more leases."""
-        self._leases.close(PATIENCE)
-        self._watch.close(PATIENCE)
+        self._leases.close(CLOSE_TIMEOUT)
+        self._watchdog.close(CLOSE_TIMEOUT)
 
     def lost(self, job: HeldJob) -> None:
         """The answer of its settlement tells enough."""
         job.lost.set()
 
-    in_vain = overran = lost
+    abandon = timed_out = lost
 
-    def _ready(self) -> HeldJob | None:
+    def _claim_ready(self) -> ClaimRequest | None:
         """Claim a job, of the first queue that has one."""
-        for source in self._sources:
-            ask = Ask(source, n=1, due=False)
-            sent_at = time.monotonic()
-            self._exchange.run([], [ask])
-            if ask.jobs:
-                self._leases.add(ask.jobs, sent_at)
-                return ask.jobs[0]
+        for poller in self._pollers:
+            request = ClaimRequest(poller, n=1, with_due_time=False)
+            self._round_trip.run([], [request])
+            if request.jobs:
+                return request
         return None
 
     def _promote(self) -> bool:
         """Let the job that is due next run now; False if none is."""
         waiting = [
             job
-            for source in self._sources
-            for job in every_job(self._client, queue=source.name, state="scheduled")
+            for poller in self._pollers
+            for job in every_job(self._client, queue=poller.name, state="scheduled")
         ]
         waiting.sort(key=lambda job: (job.run_at, job.job_id))
         return any(self._client.promote(job.job_id) in {"promoted", "ready"} for job in waiting)
 
     def _settle(self, settlement: Settlement) -> str:
-        job = settlement.job
-        if not self._leases.settling([job])[0] and not job._course.ended:
-            return "lost"
-        if settlement.result is not None and not self._exchange.storable(settlement.result):
-            _leave_out_result(settlement, "is no JSON")
-        self._exchange.run([settlement], [])
-        if settlement.answer == TOO_LARGE:
-            _leave_out_result(settlement, "is too large")
-            self._exchange.run([settlement], [])
-        self._leases.drop([job])
+        self._settler.drop_invalid_result(settlement)
+        pending = self._settler.begin([settlement])
+        while pending:
+            self._round_trip.run(pending, [])
+            _, pending = self._settler.complete(pending)
         return outcome(settlement)
-
-
-def _leave_out_result(settlement: Settlement, why: str) -> None:
-    log.warning("the result of job %s %s and not kept", settlement.job.job_id, why)
-    settlement.result = settlement.answer = None

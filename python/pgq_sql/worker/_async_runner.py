@@ -7,206 +7,134 @@ import inspect
 import sys
 import threading
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
-from contextlib import ExitStack, asynccontextmanager, suppress
-from dataclasses import dataclass, field
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
-from psycopg import AsyncConnection
+from ._async_jobs import AsyncBatch as AsyncBatch
+from ._async_jobs import AsyncRunningJob as AsyncRunningJob
+from ._consumers import AnyConsumer, BatchConsumer
+from ._consumers import AsyncHandlers as AsyncHandlers
+from ._runner import RunnerEvents, Unit
+from ._settlements import Settlement, from_exception, from_result, released
 
-from .._db._caller_transaction import AsyncJoinable
-from ..client import AsyncClient
-from ..models import Child
-from ._consumers import AnyConsumer, BatchConsumer, Consumer
-from ._jobs import Hand, HeldJob, claims, cuttable, ending, in_worker, refuse_unless_acked, theirs
-from ._runner import Unit, WorkerSide
-from ._settlements import Settlement, ended, failed
-
-
-@dataclass(frozen=True, slots=True)
-class AsyncRunningJob(HeldJob):
-    """A job in the hands of a handler that is a coroutine."""
-
-    _hand: Hand[AsyncClient] | None = field(default=None, compare=False, repr=False)
-
-    @asynccontextmanager
-    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
-        """A transaction in which what the block does commits together with the job's ack, or not.
-
-        All is as in `RunningJob.transaction`.
-        """
-        client, patience = in_worker(self._hand)
-        async with client._borrow() as conn:
-            with cuttable([self], conn, patience) as call, ExitStack() as end:
-                async with conn.transaction():
-                    await client.require_lease(self.job_id, self.token, conn=conn)
-                    with theirs(call, conn):
-                        yield conn
-                    end.enter_context(ending([self._course]))
-                    answer = await client.ack(self.job_id, self.token, conn=conn)
-                    refuse_unless_acked([self], [answer])
-
-    async def ack(self, *, conn: AsyncJoinable) -> None:
-        """Ack in a transaction of the caller's, as `RunningJob.ack`."""
-        client, _ = in_worker(self._hand)
-        refuse_unless_acked([self], [await client.ack(self.job_id, self.token, conn=conn)])
-        self._course.ending = True
-
-    async def child_results(self) -> list[Child]:
-        """How the job's children have ended, as `RunningJob.child_results`."""
-        client, _ = in_worker(self._hand)
-        return await client.child_results(self.job_id, conn=self._course.conn)
-
-
-class AsyncBatch(tuple[AsyncRunningJob, ...]):
-    """Jobs of one queue in the hands of a batch handler that is a coroutine."""
-
-    __slots__ = ()
-
-    @asynccontextmanager
-    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
-        """A transaction in which what the block does commits together with all acks, or not.
-
-        All is as in `Batch.transaction`.
-        """
-        client, patience = in_worker(self[0]._hand)
-        async with client._borrow() as conn:
-            with cuttable(self, conn, patience) as call, ExitStack() as end:
-                async with conn.transaction():
-                    with theirs(call, conn):
-                        yield conn
-                    end.enter_context(ending([job._course for job in self]))
-                    answers = await client.ack_many(*claims(self), conn=conn)
-                    refuse_unless_acked(self, [answer.outcome for answer in answers])
-
-
-AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
-AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
-AsyncHandlers: TypeAlias = Mapping[
-    str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
-]
-"""What an AsyncWorker takes: each queue's handler."""
-
-
-CANCEL_PATIENCE = 5.0
+CANCEL_TIMEOUT = 5.0
 """Seconds for cancelled handlers to end, when the worker does."""
 
 
-class HandlerTasks:
+class AsyncRunner:
     """At most so many tasks, begun in the order of submission.
 
     The dispatcher, in a thread of its own, submits and cancels; all else is the loop's.
     """
 
-    _worker: WorkerSide
+    _events: RunnerEvents
 
     def __init__(self, size: int, consumers: Mapping[str, AnyConsumer]) -> None:
         self._size = size
         self._consumers = consumers
         self._loop = asyncio.get_running_loop()
-        self._waiting: deque[Unit] = deque()
+        self._pending: deque[Unit] = deque()
         self._running: dict[tuple[int, int], asyncio.Task[list[Settlement]]] = {}
         self._cancelled: set[tuple[int, int]] = set()
-        self._over: list[Unit] = []
-        self._ends: list[Settlement] = []
+        self._finished_units: list[Unit] = []
+        self._finished_settlements: list[Settlement] = []
 
-    def start(self, worker: WorkerSide) -> Self:
+    def start(self, events: RunnerEvents) -> Self:
         """Answer to this worker from now on."""
-        self._worker = worker
+        self._events = events
         return self
 
     def submit(self, units: Iterable[Unit]) -> None:
         """Run these, in this order, when there is room."""
-        self._waiting.extend(units)
-        self._soon(self._begin)
+        self._pending.extend(units)
+        self._call_in_loop(self._start_tasks)
 
-    def take_back(self) -> list[Unit]:
+    def take_pending(self) -> list[Unit]:
         """Those that have not begun; they will not run."""
         units: list[Unit] = []
-        while self._waiting:
+        while self._pending:
             try:
-                units.append(self._waiting.popleft())
+                units.append(self._pending.popleft())
             except IndexError:  # the loop was faster
                 break
         return units
 
     def cancel(self, unit: Unit) -> None:
         """Cancel its task."""
-        self._soon(self._cancel, unit[0].key)
+        self._call_in_loop(self._cancel, unit[0].key)
 
-    def _soon(self, function: Callable[..., None], *arguments: object) -> None:
+    def _call_in_loop(self, function: Callable[..., None], *arguments: object) -> None:
         # A loop that was closed meanwhile runs nothing any more.
         with suppress(RuntimeError):
             self._loop.call_soon_threadsafe(function, *arguments)
 
-    def close(self, patience: float) -> None:
+    def close(self, timeout: float) -> None:
         """Nothing to do in the dispatcher's thread: see `gone`."""
 
-    async def gone(self) -> None:
+    async def wait_closed(self) -> None:
         """Until what was cancelled has ended, if it does so soon."""
         if self._running:
-            await asyncio.wait(self._running.values(), timeout=CANCEL_PATIENCE)
+            await asyncio.wait(self._running.values(), timeout=CANCEL_TIMEOUT)
 
-    def _begin(self) -> None:
-        while self._waiting and len(self._running) < self._size:
+    def _start_tasks(self) -> None:
+        while self._pending and len(self._running) < self._size:
             try:
-                unit = self._waiting.popleft()
+                unit = self._pending.popleft()
             except IndexError:  # taken back
                 return
-            task = self._task(self._settlements(unit))
+            task = self._create_task(self._run_handler(unit))
             self._running[unit[0].key] = task
-            task.add_done_callback(partial(self._ended, unit))
+            task.add_done_callback(partial(self._on_task_done, unit))
 
-    def _task(self, work: Coroutine[Any, Any, list[Settlement]]) -> asyncio.Task[list[Settlement]]:
+    def _create_task(
+        self, work: Coroutine[Any, Any, list[Settlement]]
+    ) -> asyncio.Task[list[Settlement]]:
         if sys.version_info >= (3, 12) and self._loop.get_task_factory() is None:
             # Begun at once: a handler that waits for nothing then costs no turn of the loop.
             return asyncio.Task(work, loop=self._loop, eager_start=True)
         return self._loop.create_task(work)
 
-    def _ended(self, unit: Unit, task: asyncio.Task[list[Settlement]]) -> None:
+    def _on_task_done(self, unit: Unit, task: asyncio.Task[list[Settlement]]) -> None:
         key = unit[0].key
         del self._running[key]
         self._cancelled.discard(key)
-        if not self._over:
+        if not self._finished_units:
             # Once for all that end in this turn of the loop: each time costs more than a handler.
-            self._loop.call_soon(self._tell)
-        self._over.append(unit)
+            self._loop.call_soon(self._report_finished)
+        self._finished_units.append(unit)
         # Cancelled before it began: then nothing of it has run.
-        self._ends += _released(unit) if task.cancelled() else task.result()
-        self._begin()
+        self._finished_settlements += released(unit) if task.cancelled() else task.result()
+        self._start_tasks()
 
-    def _tell(self) -> None:
-        over, ends = self._over, self._ends
-        self._over, self._ends = [], []
-        self._worker.finished(over, ends)
+    def _report_finished(self) -> None:
+        units, settlements = self._finished_units, self._finished_settlements
+        self._finished_units, self._finished_settlements = [], []
+        self._events.finished(units, settlements)
 
     def _cancel(self, key: tuple[int, int]) -> None:
         if task := self._running.get(key):
             self._cancelled.add(key)
             task.cancel()
 
-    async def _settlements(self, unit: Unit) -> list[Settlement]:
+    async def _run_handler(self, unit: Unit) -> list[Settlement]:
         if any(job.lost.is_set() for job in unit):
             # Lost while it waited here: somebody else may be running it.
-            return _released(unit)
+            return released(unit)
         consumer = self._consumers[unit[0].queue]
-        self._worker.begins(unit)
+        self._events.started(unit)
         try:
-            answer = consumer.handler(unit if isinstance(consumer, BatchConsumer) else unit[0])
-            if inspect.isawaitable(answer):
-                answer = await answer
-            return ended(consumer, unit, answer)
+            result = consumer.handler(unit if isinstance(consumer, BatchConsumer) else unit[0])
+            if inspect.isawaitable(result):
+                result = await result
+            return from_result(consumer, unit, result)
         except asyncio.CancelledError as error:
             if unit[0].key in self._cancelled:
-                return _released(unit)
-            return failed(consumer, unit, error)
+                return released(unit)
+            return from_exception(consumer, unit, error)
         except BaseException as error:
-            return failed(consumer, unit, error)
-
-
-def _released(unit: Unit) -> list[Settlement]:
-    return [Settlement(job, "release") for job in unit]
+            return from_exception(consumer, unit, error)
 
 
 def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
@@ -221,9 +149,9 @@ def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
         except BaseException as raised:
             error = raised
         with suppress(RuntimeError):  # the loop is closed: nobody waits
-            loop.call_soon_threadsafe(settle, error)
+            loop.call_soon_threadsafe(resolve, error)
 
-    def settle(error: BaseException | None) -> None:
+    def resolve(error: BaseException | None) -> None:
         if done.done():
             return
         if error is None:

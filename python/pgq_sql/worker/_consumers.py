@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ..errors import InvalidArgument
+from ._async_jobs import AsyncBatch, AsyncRunningJob
 from ._jobs import Batch, RunningJob
 
 Handler: TypeAlias = Callable[[RunningJob], object]
 BatchHandler: TypeAlias = Callable[[Batch], object]
 
-HEAVIEST = 1_000_000
+MAX_WEIGHT = 1_000_000
 
 H = TypeVar("H", covariant=True)
 
@@ -34,8 +35,8 @@ class _Options:
     """Exceptions that mean that the job will never succeed."""
 
     def __post_init__(self) -> None:
-        if not (0 < self.weight <= HEAVIEST):
-            raise InvalidArgument(f"weight must be more than 0, and at most {HEAVIEST:,}")
+        if not (0 < self.weight <= MAX_WEIGHT):
+            raise InvalidArgument(f"weight must be more than 0, and at most {MAX_WEIGHT:,}")
         if self.limit is not None and self.limit < 1:
             raise InvalidArgument("limit must be at least 1")
         if self.timeout is not None:
@@ -83,6 +84,12 @@ class BatchConsumer(_Options, Generic[H]):
 
 Handlers: TypeAlias = Mapping[str, Handler | Consumer[Handler] | BatchConsumer[BatchHandler]]
 """What a worker takes: each queue's handler."""
+AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
+AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
+AsyncHandlers: TypeAlias = Mapping[
+    str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
+]
+"""What an AsyncWorker takes: each queue's handler."""
 AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
 
 
@@ -104,7 +111,7 @@ def is_coroutine_function(handler: object) -> bool:
     return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(call)
 
 
-def refuse_coroutines(consumers: Mapping[str, AnyConsumer]) -> None:
+def reject_coroutines(consumers: Mapping[str, AnyConsumer]) -> None:
     """Threads cannot run them: what they answer would be awaited by nobody."""
     for queue, consumer in consumers.items():
         if is_coroutine_function(consumer.handler):

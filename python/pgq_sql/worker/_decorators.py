@@ -12,13 +12,13 @@ from ._consumers import is_coroutine_function
 
 Work: TypeAlias = Job | Sequence[Job]
 """What a handler is called with: a job, or a batch of one queue's jobs."""
-Within: TypeAlias = Callable[[Work], AbstractContextManager[Callable[[object], None]]]
+ContextFactory: TypeAlias = Callable[[Work], AbstractContextManager[Callable[[object], None]]]
 """Makes the context to run a handler in; it is told what the handler answers."""
 
-HandlerKind = TypeVar("HandlerKind", bound=Callable[..., Any])
+HandlerT = TypeVar("HandlerT", bound=Callable[..., Any])
 
 
-def around(handler: HandlerKind, within: Within) -> HandlerKind:
+def wrap_handler(handler: HandlerT, make_context: ContextFactory) -> HandlerT:
     """The handler, run in a context; of the same kind as it was."""
     if not callable(handler):
         raise TypeError(
@@ -30,21 +30,21 @@ def around(handler: HandlerKind, within: Within) -> HandlerKind:
 
         @wraps(call)
         async def run_coroutine(work: Work) -> object:
-            with within(work) as done:
-                answer: object = await call(work)
-                done(answer)
-                return answer
+            with make_context(work) as on_result:
+                result: object = await call(work)
+                on_result(result)
+                return result
 
-        return cast("HandlerKind", run_coroutine)
+        return cast("HandlerT", run_coroutine)
 
     @wraps(call)
     def run(work: Work) -> object:
-        with within(work) as done:
-            answer: object = call(work)
-            done(answer)
-            return answer
+        with make_context(work) as on_result:
+            result: object = call(work)
+            on_result(result)
+            return result
 
-    return cast("HandlerKind", run)
+    return cast("HandlerT", run)
 
 
 def jobs_of(work: Work) -> Sequence[Job]:

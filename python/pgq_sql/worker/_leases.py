@@ -12,13 +12,14 @@ from typing import Protocol
 from ..client import Client
 from ..client._sync.isolation import read_committed
 from ..models import Extension
-from ._jobs import HeldJob, claims
+from ._call_timeout import CallTimeout, NoResponse
+from ._jobs import HeldJob, ids_and_tokens
 from ._reconnect import Outage
-from ._watchdog import Patience, Unanswered, Watch
+from ._watchdog import Watchdog
 
-SHARE = 1 / 3
+RENEW_AFTER = 1 / 3
 """Of a lease that may pass before it is renewed: two tries may fail."""
-HASTE = 1 / 30
+BISECT_TIMEOUT = 1 / 30
 """Of a lease to wait for the renewal of a few, when one of many has kept the others waiting."""
 
 
@@ -28,36 +29,36 @@ class Lease:
 
     job: HeldJob
     length: float
-    begins: float
+    starts_at: float
     settling: bool = False
     finished: bool = False
     """Its handler has ended: what becomes of the claim is the settlement's to learn."""
-    limit: float = math.inf
+    handler_deadline: float = math.inf
     """When the handler's time is over."""
 
     @property
-    def ends(self) -> float:
-        return self.begins + self.length
+    def expires_at(self) -> float:
+        return self.starts_at + self.length
 
     @property
-    def due(self) -> float:
+    def renew_at(self) -> float:
         """When to renew it; while it's being settled, never."""
-        if self.settling or self.job._course.ending:
+        if self.settling or self.job._transaction.committing:
             # Its row is locked by the transaction that acks it.
             return math.inf
-        return self.begins + self.length * SHARE
+        return self.starts_at + self.length * RENEW_AFTER
 
 
-class Owner(Protocol):
+class LeaseEvents(Protocol):
     """Who holds the claims; told in a thread of the leases or of the watch."""
 
     def lost(self, job: HeldJob) -> None:
         """The lease was lost while the handler ran."""
 
-    def in_vain(self, job: HeldJob) -> None:
+    def abandon(self, job: HeldJob) -> None:
         """By this clock the lease has run out."""
 
-    def overran(self, job: HeldJob) -> None:
+    def timed_out(self, job: HeldJob) -> None:
         """The handler's time is over."""
 
 
@@ -69,18 +70,23 @@ class Leases:
     """
 
     def __init__(
-        self, client: Client, outage: Outage, owner: Owner, watch: Watch, patience: Patience
+        self,
+        client: Client,
+        outage: Outage,
+        events: LeaseEvents,
+        watchdog: Watchdog,
+        call_timeout: CallTimeout,
     ) -> None:
         self._client = client
         self._outage = outage
-        self._owner = owner
-        self._watch = watch
-        self._patience = patience
+        self._events = events
+        self._watchdog = watchdog
+        self._call_timeout = call_timeout
         self._leases: dict[tuple[int, int], Lease] = {}
         self._changed = threading.Condition()
         self._wakes_at = math.inf
         self._closed = False
-        watch.add(self._mark_over)
+        watchdog.add(self._check_deadlines)
         self._thread = threading.Thread(target=self._run, name="pgq-leases", daemon=True)
         self._thread.start()
 
@@ -91,42 +97,42 @@ class Leases:
             for job in jobs:
                 length = (job.lease_until - job.observed_at).total_seconds()
                 lease = self._leases[job.key] = Lease(job, length, sent_at)
-                first = min(first, lease.ends)
-                if lease.due < self._wakes_at:
-                    self._wakes_at = lease.due
+                first = min(first, lease.expires_at)
+                if lease.renew_at < self._wakes_at:
+                    self._wakes_at = lease.renew_at
                     self._changed.notify()
-        self._watch.by(first)
+        self._watchdog.wake_by(first)
 
-    def limit(self, jobs: Iterable[HeldJob], until: float) -> None:
+    def set_handler_deadline(self, jobs: Iterable[HeldJob], until: float) -> None:
         """The handler of these may run so long."""
         with self._changed:
             for job in jobs:
                 if (lease := self._leases.get(job.key)) is not None:
-                    lease.limit = until
-        self._watch.by(until)
+                    lease.handler_deadline = until
+        self._watchdog.wake_by(until)
 
-    def settling(self, jobs: Iterable[HeldJob]) -> list[bool]:
+    def suspend_renewal(self, jobs: Iterable[HeldJob]) -> list[bool]:
         """Leave claims alone while their ends are in flight; False for those lost already.
 
         A renewal that crossed with it could only wait for its row lock, and learn nothing.
         """
-        return self._settle(jobs, True)
+        return self._set_settling(jobs, True)
 
-    def not_settled(self, jobs: Iterable[HeldJob]) -> None:
+    def resume_renewal(self, jobs: Iterable[HeldJob]) -> None:
         """Their ends did not get through: keep them until they do."""
-        self._settle(jobs, False)
+        self._set_settling(jobs, False)
         with self._changed:
             self._changed.notify()
 
-    def _settle(self, jobs: Iterable[HeldJob], now: bool) -> list[bool]:
-        ours: list[bool] = []
+    def _set_settling(self, jobs: Iterable[HeldJob], settling: bool) -> list[bool]:
+        held: list[bool] = []
         with self._changed:
             for job in jobs:
                 if (lease := self._leases.get(job.key)) is not None:
-                    lease.settling = now
+                    lease.settling = settling
                     lease.finished = True
-                ours.append(lease is not None)
-        return ours
+                held.append(lease is not None)
+        return held
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """The claims have ended."""
@@ -134,47 +140,47 @@ class Leases:
             for job in jobs:
                 self._leases.pop(job.key, None)
 
-    def close(self, patience: float) -> None:
+    def close(self, timeout: float) -> None:
         """Renew no more."""
         with self._changed:
             self._closed = True
             self._changed.notify()
-        self._thread.join(patience)
+        self._thread.join(timeout)
 
     def _run(self) -> None:
         pause = 0.0
         while jobs := self._wait_for_due(pause):
             try:
-                self._renew(jobs, self._shortest(jobs) * SHARE / 2)
+                self._renew(jobs, self._shortest(jobs) * RENEW_AFTER / 2)
             except Exception as error:
                 pause = self._outage.failed("leases", error)
             else:
                 pause = 0.0
-                self._outage.over("leases")
+                self._outage.recovered("leases")
 
-    def _renew(self, jobs: Sequence[HeldJob], patience: float) -> None:
+    def _renew(self, jobs: Sequence[HeldJob], timeout: float) -> None:
         sent_at = time.monotonic()
         try:
             with (
                 self._client._borrow() as conn,
-                self._patience.with_(conn, patience),
+                self._call_timeout.guard(conn, timeout),
                 read_committed(conn),
             ):
-                answers = self._client.heartbeat_many(*claims(jobs), conn=conn)
-        except Unanswered:
-            self._find_the_stuck(jobs)
+                extensions = self._client.heartbeat_many(*ids_and_tokens(jobs), conn=conn)
+        except NoResponse:
+            self._renew_by_halves(jobs)
         else:
-            self._note(jobs, answers, sent_at)
+            self._apply_extensions(jobs, extensions, sent_at)
 
-    def _find_the_stuck(self, jobs: Sequence[HeldJob]) -> None:
+    def _renew_by_halves(self, jobs: Sequence[HeldJob]) -> None:
         """Somebody holds the row of one of them: renew the others, half by half."""
-        haste = self._shortest(jobs) * HASTE
-        with self._client._borrow() as conn, self._patience.with_(conn, haste):
+        timeout = self._shortest(jobs) * BISECT_TIMEOUT
+        with self._client._borrow() as conn, self._call_timeout.guard(conn, timeout):
             conn.execute("select")
         if len(jobs) > 1:
             middle = len(jobs) // 2
-            self._renew(jobs[:middle], haste)
-            self._renew(jobs[middle:], haste)
+            self._renew(jobs[:middle], timeout)
+            self._renew(jobs[middle:], timeout)
 
     def _shortest(self, jobs: Sequence[HeldJob]) -> float:
         with self._changed:
@@ -187,54 +193,56 @@ class Leases:
         with self._changed:
             while not self._closed:
                 now = time.monotonic()
-                first = min((lease.due for lease in self._leases.values()), default=math.inf)
+                first = min((lease.renew_at for lease in self._leases.values()), default=math.inf)
                 self._wakes_at = max(first, not_before)
                 if self._wakes_at <= now:
                     # Those that are nearly due come along.
                     return [
                         lease.job
                         for lease in self._leases.values()
-                        if lease.due - now < lease.length * SHARE / 2
+                        if lease.renew_at - now < lease.length * RENEW_AFTER / 2
                     ]
                 self._changed.wait(None if self._wakes_at == math.inf else self._wakes_at - now)
         return []
 
-    def _mark_over(self, now: float) -> float:
+    def _check_deadlines(self, now: float) -> float:
         """Tell whose lease or handler has run out of time; the answer is when the next one will."""
         upcoming = math.inf
-        over: list[tuple[Callable[[HeldJob], None], HeldJob]] = []
+        expired: list[tuple[Callable[[HeldJob], None], HeldJob]] = []
         with self._changed:
             for lease in self._leases.values():
                 # The database may still think otherwise, so the answer of the ack is what counts.
                 if lease.job.lost.is_set():
                     continue
-                if lease.ends <= now:
-                    over.append((self._owner.in_vain, lease.job))
-                elif lease.limit <= now and not lease.finished:
-                    over.append((self._owner.overran, lease.job))
+                if lease.expires_at <= now:
+                    expired.append((self._events.abandon, lease.job))
+                elif lease.handler_deadline <= now and not lease.finished:
+                    expired.append((self._events.timed_out, lease.job))
                 else:
-                    limit = math.inf if lease.finished else lease.limit
-                    upcoming = min(upcoming, lease.ends, limit)
-        for tell, job in over:
-            tell(job)
+                    handler_deadline = math.inf if lease.finished else lease.handler_deadline
+                    upcoming = min(upcoming, lease.expires_at, handler_deadline)
+        for callback, job in expired:
+            callback(job)
         return upcoming
 
-    def _note(self, jobs: Sequence[HeldJob], answers: Sequence[Extension], sent_at: float) -> None:
+    def _apply_extensions(
+        self, jobs: Sequence[HeldJob], extensions: Sequence[Extension], sent_at: float
+    ) -> None:
         lost: list[HeldJob] = []
         with self._changed:
-            for job, answer in zip(jobs, answers, strict=True):
+            for job, extension in zip(jobs, extensions, strict=True):
                 lease = self._leases.get(job.key)
                 if lease is None or lease.settling:
                     continue
-                if answer.lease_until is None:
-                    if lease.finished or job._course.ending:
+                if extension.lease_until is None:
+                    if lease.finished or job._transaction.committing:
                         # Maybe the settlement was carried out and only its answer got lost.
                         lease.settling = True
                         continue
                     del self._leases[job.key]
                     lost.append(job)
                 else:
-                    lease.begins = sent_at
-                    lease.length = (answer.lease_until - answer.observed_at).total_seconds()
+                    lease.starts_at = sent_at
+                    lease.length = (extension.lease_until - extension.observed_at).total_seconds()
         for job in lost:
-            self._owner.lost(job)
+            self._events.lost(job)

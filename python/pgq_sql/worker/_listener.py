@@ -19,13 +19,13 @@ from .._db._conninfo import Connection
 from ..client import Client
 from ..client._sync.isolation import read_committed
 from ..errors import InvalidState, QueueNotFound
+from ._call_timeout import CallTimeout
 from ._log import log
 from ._reconnect import UNREACHABLE, Outage, one_line
-from ._watchdog import Patience
 
-CHECK_EVERY = 30.0
+PING_INTERVAL = 30.0
 """Seconds without a notification after which the connection is tried."""
-TRY_AGAIN_AFTER = 60.0
+RETRY_INTERVAL = 60.0
 """Seconds to rest where LISTEN is refused, or hears nothing."""
 HEARS_WITHIN = 5.0
 """Seconds that a notification may take."""
@@ -45,20 +45,20 @@ class Listener:
         connect: Callable[[], Connection],
         outage: Outage,
         wake: Callable[[Collection[str]], None],
-        patience: Patience,
+        call_timeout: CallTimeout,
     ) -> None:
         self._client = client
         self._connect = connect
         self._outage = outage
         self._wake = wake
-        self._patience = patience
+        self._call_timeout = call_timeout
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
-        self._told = False
+        self._failure_logged = False
         # A socket, because a thread can wait for it and for the connection at once.
-        self._bell, self._ring = socket.socketpair()
-        self._bell.setblocking(False)
-        self._ring.setblocking(False)
+        self._wakeup_reader, self._wakeup_writer = socket.socketpair()
+        self._wakeup_reader.setblocking(False)
+        self._wakeup_writer.setblocking(False)
         self._thread = threading.Thread(target=self._run, name="pgq-listener", daemon=True)
         self._thread.start()
 
@@ -66,21 +66,21 @@ class Listener:
         """Watch these queues and no others."""
         if queues != self._wanted:
             self._wanted = queues
-            self._ring_bell()
+            self._interrupt()
 
-    def close(self, patience: float) -> None:
+    def close(self, timeout: float) -> None:
         """Stop, and close the connection."""
         self._closed = True
-        self._ring_bell()
-        self._thread.join(patience)
+        self._interrupt()
+        self._thread.join(timeout)
 
-    def _ring_bell(self) -> None:
+    def _interrupt(self) -> None:
         # Blocked: it has rung often enough. Closed: there is nobody to hear it.
         with suppress(OSError):
-            self._ring.send(b"!")
+            self._wakeup_writer.send(b"!")
 
     def _run(self) -> None:
-        with self._bell, self._ring:
+        with self._wakeup_reader, self._wakeup_writer:
             self._listen()
 
     def _listen(self) -> None:
@@ -90,119 +90,119 @@ class Listener:
                     _Session(self, conn).serve()
                 return
             except UNREACHABLE as error:
-                self._rest(self._outage.failed("listener", error))
+                self._sleep(self._outage.failed("listener", error))
             except Exception as error:
-                if not self._told:
-                    self._told = True
+                if not self._failure_logged:
+                    self._failure_logged = True
                     log.warning("cannot listen, so only polling: %s", one_line(error))
-                self._rest(TRY_AGAIN_AFTER)
+                self._sleep(RETRY_INTERVAL)
 
-    def _rest(self, seconds: float) -> None:
-        ends = time.monotonic() + seconds
+    def _sleep(self, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
         with selectors.DefaultSelector() as selector:
-            selector.register(self._bell, selectors.EVENT_READ)
-            while not self._closed and (left := ends - time.monotonic()) > 0:
+            selector.register(self._wakeup_reader, selectors.EVENT_READ)
+            while not self._closed and (left := deadline - time.monotonic()) > 0:
                 if selector.select(left):
-                    self._hush()
+                    self._clear_wakeups()
 
-    def _hush(self) -> None:
+    def _clear_wakeups(self) -> None:
         with suppress(BlockingIOError):
-            while self._bell.recv(1024):
+            while self._wakeup_reader.recv(1024):
                 pass
 
 
 class _Session:
     """One connection's life."""
 
-    def __init__(self, owner: Listener, conn: Connection) -> None:
-        self._owner = owner
+    def __init__(self, listener: Listener, conn: Connection) -> None:
+        self._listener = listener
         self._conn = conn
-        self._patience = partial(owner._patience.with_, conn)
-        self._heard: set[tuple[str, str]] = set()
+        self._call_timeout = partial(listener._call_timeout.guard, conn)
+        self._received: set[tuple[str, str]] = set()
         self._held: set[str] = set()
         self._queues: dict[str, str] = {}
         # Notifications may come with the answer to any statement.
-        conn.add_notify_handler(lambda notify: self._heard.add((notify.channel, notify.payload)))
+        conn.add_notify_handler(lambda notify: self._received.add((notify.channel, notify.payload)))
 
     def serve(self) -> None:
-        owner = self._owner
-        self._try()
+        listener = self._listener
+        self._ping()
         with selectors.DefaultSelector() as selector:
-            selector.register(owner._bell, selectors.EVENT_READ)
+            selector.register(listener._wakeup_reader, selectors.EVENT_READ)
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
-            self._prove(selector)
-            while not owner._closed:
-                self._follow(owner._wanted)
-                self._receive()
-                if not selector.select(CHECK_EVERY):
-                    self._try()
-                owner._hush()
+            self._probe(selector)
+            while not listener._closed:
+                self._update_idle_locks(listener._wanted)
+                self._deliver_notifications()
+                if not selector.select(PING_INTERVAL):
+                    self._ping()
+                listener._clear_wakeups()
 
-    def _try(self) -> None:
-        with self._patience():
+    def _ping(self) -> None:
+        with self._call_timeout():
             self._conn.execute("select 1")
-        self._owner._outage.over("listener")
+        self._listener._outage.recovered("listener")
 
-    def _prove(self, selector: selectors.BaseSelector) -> None:
+    def _probe(self, selector: selectors.BaseSelector) -> None:
         """Hear a notification of the client's, before any lock is taken.
 
         A pooler's transaction mode takes LISTEN, to a session that others go on with, and hears
         nothing; wait_begin would leave its lock there.
         """
-        owner, channel, word = self._owner, sql.Identifier(TRIAL), secrets.token_hex(8)
-        with self._patience():
+        listener, channel, nonce = self._listener, sql.Identifier(TRIAL), secrets.token_hex(8)
+        with self._call_timeout():
             self._conn.execute(sql.SQL("listen {}").format(channel))
-        with owner._client._borrow() as other, owner._patience.with_(other):
-            other.execute("select pg_notify(%s, %s)", [TRIAL, word])
-        ends = time.monotonic() + HEARS_WITHIN
-        while not (heard := (TRIAL, word) in self._heard) and not owner._closed:
-            if (left := ends - time.monotonic()) <= 0:
+        with listener._client._borrow() as other, listener._call_timeout.guard(other):
+            other.execute("select pg_notify(%s, %s)", [TRIAL, nonce])
+        deadline = time.monotonic() + HEARS_WITHIN
+        while not (received := (TRIAL, nonce) in self._received) and not listener._closed:
+            if (left := deadline - time.monotonic()) <= 0:
                 break
             selector.select(left)
-            owner._hush()
-            self._take_in()
-        with self._patience():
+            listener._clear_wakeups()
+            self._read_notifications()
+        with self._call_timeout():
             self._conn.execute(sql.SQL("unlisten {}").format(channel))
-        if heard:
-            owner._told = False
-        elif not owner._closed:
+        if received:
+            listener._failure_logged = False
+        elif not listener._closed:
             raise psycopg.NotSupportedError(
                 "notifications do not come through: is this a pooler? see listener_dsn"
             )
 
-    def _follow(self, wanted: frozenset[str]) -> None:
+    def _update_idle_locks(self, wanted: frozenset[str]) -> None:
         """Take and leave idle locks until they are those of the queues to watch."""
         for name in self._held - wanted:
             self._held.discard(name)
             with (
                 suppress(QueueNotFound, InvalidState),
-                self._patience(),
+                self._call_timeout(),
                 read_committed(self._conn),
             ):
-                self._owner._client.wait_end(name, conn=self._conn)
+                self._listener._client.wait_end(name, conn=self._conn)
         for name in wanted - self._held:
             # Dropped meanwhile: the worker tells, and goes on polling.
-            with suppress(QueueNotFound), self._patience():
+            with suppress(QueueNotFound), self._call_timeout():
                 with read_committed(self._conn):
-                    channel = self._owner._client.wait_begin(name, conn=self._conn)
+                    channel = self._listener._client.wait_begin(name, conn=self._conn)
                 self._held.add(name)
                 if channel not in self._queues:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
                     self._queues[channel] = name
-                self._owner._wake([name])
+                self._listener._wake([name])
 
-    def _receive(self) -> None:
+    def _deliver_notifications(self) -> None:
         """Pass on what has been heard."""
-        self._take_in()
-        woken = {self._queues[channel] for channel, _ in self._heard if channel in self._queues}
-        self._heard.clear()
+        self._read_notifications()
+        woken = {self._queues[channel] for channel, _ in self._received if channel in self._queues}
+        self._received.clear()
         if woken:
-            self._owner._wake(woken)
+            self._listener._wake(woken)
 
-    def _take_in(self) -> None:
+    def _read_notifications(self) -> None:
         pgconn = self._conn.pgconn
         pgconn.consume_input()
         while notify := pgconn.notifies():
-            self._heard.add((notify.relname.decode(), notify.extra.decode()))
+            self._received.add((notify.relname.decode(), notify.extra.decode()))
         if pgconn.status != ConnStatus.OK:
             raise psycopg.OperationalError("the connection was closed")

@@ -9,7 +9,11 @@ from ..models import Job
 log = logging.getLogger("pgq_sql.worker")
 
 
-def note(level: int, job: Job, text: str, *values: object) -> None:
-    """Log about a job; `text` goes on where its name and its queue's stand."""
+def log_job(
+    level: int, job: Job, message: str, *values: object, logger: logging.Logger = log
+) -> None:
+    """Log a message about a job, with `job_id`, `queue` and `attempt` as record fields."""
     fields = {"job_id": job.job_id, "queue": job.queue, "attempt": job.attempt}
-    log.log(level, f"job %s of %s{text}", job.job_id, job.queue, *values, extra=fields)
+    logger.log(
+        level, f"job %s in queue %s: {message}", job.job_id, job.queue, *values, extra=fields
+    )

@@ -17,12 +17,12 @@ from ..client import Client
 from ..client._sync.base import Row
 from ..client._sync.isolation import read_committed
 from ..errors import translated
-from ._jobs import HeldJob, claims
-from ._log import note
-from ._polling import Source
+from ._call_timeout import CallTimeout
+from ._jobs import HeldJob, ids_and_tokens
+from ._log import log_job
+from ._polling import QueuePoller
 from ._schedules import Schedule, declare
 from ._settlements import Settlement, Verb
-from ._watchdog import Patience
 
 DUE_IN = """\
 select extract(epoch from
@@ -30,39 +30,39 @@ select extract(epoch from
 
 
 @dataclass(slots=True, eq=False)
-class Ask:
+class ClaimRequest:
     """A look into a queue: for up to `n` jobs, perhaps for when the next one is due."""
 
-    source: Source
+    poller: QueuePoller
     n: int
-    due: bool
-    runs: list[list[HeldJob]] = field(default_factory=list)
+    with_due_time: bool
+    batches: list[list[HeldJob]] = field(default_factory=list)
     """What has come: all that was ready, or each group's jobs."""
     due_in: float | None = None
-    answered: bool = False
+    completed: bool = False
 
     @property
-    def claims(self) -> int:
+    def calls(self) -> int:
         """How many calls it takes: one for each group, unless there was nothing the last time."""
-        consumer = self.source.consumer
-        if not consumer.by_group or self.source.empty:
+        consumer = self.poller.consumer
+        if not consumer.by_group or self.poller.empty:
             return 1
         return max(self.n // consumer.size, 1)
 
     @property
     def jobs(self) -> list[HeldJob]:
         """All that have come."""
-        return [job for run in self.runs for job in run]
+        return [job for batch in self.batches for job in batch]
 
     @property
     def more(self) -> bool:
         """Whether there may be more: as many as asked for have come, or a run in each call."""
-        if self.source.consumer.by_group:
-            return all(self.runs)
+        if self.poller.consumer.by_group:
+            return all(self.batches)
         return len(self.jobs) >= self.n
 
 
-class Exchange:
+class RoundTrip:
     """Speaks to the database for the dispatcher.
 
     What was answered, and committed, is written into the settlements and asks, also if an
@@ -70,15 +70,19 @@ class Exchange:
     """
 
     def __init__(
-        self, client: Client, worker: str, make_job: Callable[..., HeldJob], patience: Patience
+        self,
+        client: Client,
+        worker: str,
+        make_job: Callable[..., HeldJob],
+        call_timeout: CallTimeout,
     ) -> None:
         self._client = client
-        self._patience = patience
+        self._call_timeout = call_timeout
         self._make_job = make_job
         self._worker = worker
         self._due_in = client._statements.fill(DUE_IN)
 
-    def storable(self, result: object) -> bool:
+    def is_serializable(self, result: object) -> bool:
         """Whether it is JSON, for the client's `dumps`."""
         try:
             self._client._statements.call("ack", {"result": result})
@@ -89,8 +93,8 @@ class Exchange:
     def run(
         self,
         settlements: Sequence[Settlement],
-        asks: Sequence[Ask],
-        at_most: float = math.inf,
+        requests: Sequence[ClaimRequest],
+        timeout: float = math.inf,
     ) -> None:
         """Settle, then ask; wait at most so many seconds for each answer.
 
@@ -98,14 +102,14 @@ class Exchange:
         their own: a transaction that locks rows by two statements could deadlock with a renewal.
         """
         for one in settlements:
-            if one.job._course.ended:
-                one.answer = "acked"
-        left = [one for one in settlements if one.answer is None]
+            if one.job._transaction.committed:
+                one.response = "acked"
+        pending = [one for one in settlements if one.response is None]
         for verb in ("retry", "dead_letter", "release"):
-            self._settle(verb, [one for one in left if one.verb == verb], at_most)
-        acks = [one for one in left if one.verb == "ack"]
-        if acks or asks:
-            self._ack_and_claim(acks, asks, at_most)
+            self._settle(verb, [one for one in pending if one.verb == verb], timeout)
+        acks = [one for one in pending if one.verb == "ack"]
+        if acks or requests:
+            self._ack_and_claim(acks, requests, timeout)
 
     def check(self, queues: Iterable[str]) -> None:
         """VersionMismatch or QueueNotFound if the schema or the queues are not there."""
@@ -120,50 +124,54 @@ class Exchange:
             return declare(self._client, schedules, conn)
 
     @contextmanager
-    def _connection(self, at_most: float = math.inf) -> Iterator[Connection]:
+    def _connection(self, timeout: float = math.inf) -> Iterator[Connection]:
         with (
             translated(),
             self._client._borrow() as conn,
-            self._patience.with_(conn, at_most),
+            self._call_timeout.guard(conn, timeout),
             read_committed(conn),
         ):
             yield conn
 
-    def _settle(self, verb: Verb, group: Sequence[Settlement], at_most: float) -> None:
+    def _settle(self, verb: Verb, group: Sequence[Settlement], timeout: float) -> None:
         if not group:
             return
-        with self._connection(at_most) as conn:
+        with self._connection(timeout) as conn:
             rows = self._send(conn, verb, group).fetchall()
-        _answer(group, rows)
+        _store_responses(group, rows)
 
     def _ack_and_claim(
-        self, acks: Sequence[Settlement], asks: Sequence[Ask], at_most: float
+        self, acks: Sequence[Settlement], requests: Sequence[ClaimRequest], timeout: float
     ) -> None:
         cursors: list[psycopg.Cursor[Row]] = []
-        with self._connection(at_most) as conn:
-            with _one_trip(conn):
+        with self._connection(timeout) as conn:
+            with _pipeline(conn):
                 if acks:
                     cursors.append(self._send(conn, "ack", acks))
-                calls = [ask.claims for ask in asks]
-                for ask, count in zip(asks, calls, strict=True):
-                    cursors += [self._claim(conn, ask) for _ in range(count)]
-                cursors += [self._ask_due(conn, ask) for ask in asks if ask.due]
-            answers = [cursor.fetchall() for cursor in cursors]
+                calls = [request.calls for request in requests]
+                for request, count in zip(requests, calls, strict=True):
+                    cursors += [self._claim(conn, request) for _ in range(count)]
+                cursors += [
+                    self._query_due_time(conn, request)
+                    for request in requests
+                    if request.with_due_time
+                ]
+            results = [cursor.fetchall() for cursor in cursors]
         # Nothing counts before the commit, which is behind us only now.
-        rest = iter(answers)
+        rest = iter(results)
         if acks:
-            _answer(acks, next(rest))
-        for ask, count in zip(asks, calls, strict=True):
-            ask.runs = [[self._make_job(*row) for row in next(rest)] for _ in range(count)]
-            ask.answered = True
-        for ask in asks:
-            if ask.due:
-                ((ask.due_in,),) = next(rest)
+            _store_responses(acks, next(rest))
+        for request, count in zip(requests, calls, strict=True):
+            request.batches = [[self._make_job(*row) for row in next(rest)] for _ in range(count)]
+            request.completed = True
+        for request in requests:
+            if request.with_due_time:
+                ((request.due_in,),) = next(rest)
 
     def _send(
         self, conn: Connection, verb: Verb, group: Sequence[Settlement]
     ) -> psycopg.Cursor[Row]:
-        ids, tokens = claims(one.job for one in group)
+        ids, tokens = ids_and_tokens(one.job for one in group)
         arguments: dict[str, object] = {"job_ids": ids, "tokens": tokens}
         if verb == "ack" and any(one.result is not None for one in group):
             self._drop_unstorable_results(group, server_encoding(conn))
@@ -182,27 +190,27 @@ class Exchange:
             _, values = self._client._statements.call("ack", {"result": one.result})
             if not can_store(str(values.get("result", "")), encoding):
                 message = ": its result is not kept: database encoding %s cannot store it"
-                note(logging.WARNING, one.job, message, encoding)
+                log_job(logging.WARNING, one.job, message, encoding)
                 one.result = None
 
-    def _claim(self, conn: Connection, ask: Ask) -> psycopg.Cursor[Row]:
-        consumer = ask.source.consumer
-        function, n = ("claim_group", consumer.size) if consumer.by_group else ("claim", ask.n)
+    def _claim(self, conn: Connection, request: ClaimRequest) -> psycopg.Cursor[Row]:
+        consumer = request.poller.consumer
+        function, n = ("claim_group", consumer.size) if consumer.by_group else ("claim", request.n)
         return self._client._execute(
-            conn, function, queue=ask.source.name, worker=self._worker, n=n
+            conn, function, queue=request.poller.name, worker=self._worker, n=n
         )
 
-    def _ask_due(self, conn: Connection, ask: Ask) -> psycopg.Cursor[Row]:
-        return self._client._run(conn, self._due_in, {"queue": ask.source.name})
+    def _query_due_time(self, conn: Connection, request: ClaimRequest) -> psycopg.Cursor[Row]:
+        return self._client._run(conn, self._due_in, {"queue": request.poller.name})
 
 
-def _answer(group: Sequence[Settlement], rows: Iterable[Row]) -> None:
+def _store_responses(group: Sequence[Settlement], rows: Iterable[Row]) -> None:
     for settlement, (_, _, outcome) in zip(group, rows, strict=True):
-        settlement.answer = outcome
+        settlement.response = outcome
 
 
 @contextmanager
-def _one_trip(conn: Connection) -> Iterator[None]:
+def _pipeline(conn: Connection) -> Iterator[None]:
     """Send several statements at once, as one transaction.
 
     Of several errors the first is raised; those that follow from it would only be noise. The

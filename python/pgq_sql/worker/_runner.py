@@ -12,10 +12,10 @@ Unit: TypeAlias = Sequence[HeldJob]
 """What one call of a handler is for: one job, or a batch."""
 
 
-class WorkerSide(Protocol):
+class RunnerEvents(Protocol):
     """What a runner tells; from any thread."""
 
-    def begins(self, unit: Unit) -> None:
+    def started(self, unit: Unit) -> None:
         """The handler is about to be called: its time runs."""
 
     def finished(self, units: Sequence[Unit], settlements: Sequence[Settlement]) -> None:
@@ -28,12 +28,12 @@ class Runner(Protocol):
     def submit(self, units: Iterable[Unit]) -> None:
         """Run these, in this order, when it can."""
 
-    def take_back(self) -> list[Unit]:
+    def take_pending(self) -> list[Unit]:
         """Those whose handler has not begun; they will not run."""
         ...
 
     def cancel(self, unit: Unit) -> None:
         """What its handler still does is in vain."""
 
-    def close(self, patience: float) -> None:
+    def close(self, timeout: float) -> None:
         """Run no more; wait so many seconds for what runs."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import traceback
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -11,16 +10,12 @@ from typing import Literal, TypeAlias
 
 from .._db._json import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
+from ._error_text import error_text, reason_text, type_name
 from ._jobs import HeldJob
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release"]
 
-ERROR_LIMIT = 4000
-"""Characters of error text that are kept with a job."""
-NAME_LIMIT = 300
-MESSAGE_LIMIT = 1000
-FRAMES = 6
-LONGEST = timedelta(milliseconds=9_007_199_254_740)
+MAX_DELAY = timedelta(milliseconds=9_007_199_254_740)
 """What the schema takes for a duration."""
 
 
@@ -56,10 +51,10 @@ class Settlement:
     error: str | None = None
     delay: timedelta | None = None
     result: object = None
-    answer: str | None = None
-    sent: bool = False
+    response: str | None = None
+    in_doubt: bool = False
     """It was sent and no answer came: it may have been carried out."""
-    refused: int = 0
+    rejections: int = 0
 
     @property
     def headline(self) -> str:
@@ -67,41 +62,41 @@ class Settlement:
         return (self.error or "").partition("\n")[0]
 
 
-def ended(consumer: AnyConsumer, jobs: Sequence[HeldJob], answer: object) -> list[Settlement]:
+def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:
     """The handler has returned."""
     if not isinstance(consumer, BatchConsumer):
-        return [_one(consumer, jobs[0], answer)]
-    if answer is None:
+        return [_from_value(consumer, jobs[0], result)]
+    if result is None:
         return [_acked(job, None) for job in jobs]
-    if not isinstance(answer, list | tuple) or len(answer) != len(jobs):
-        found = f"{len(answer)} of them" if isinstance(answer, list) else type(answer).__name__
+    if not isinstance(result, list | tuple) or len(result) != len(jobs):
+        found = f"{len(result)} of them" if isinstance(result, list) else type(result).__name__
         error = TypeError(f"a batch handler answers None or {len(jobs)} results, not {found}")
-        return failed(consumer, jobs, error)
-    return [_one(consumer, job, one) for job, one in zip(jobs, answer, strict=True)]
+        return from_exception(consumer, jobs, error)
+    return [_from_value(consumer, job, one) for job, one in zip(jobs, result, strict=True)]
 
 
-def _one(consumer: AnyConsumer, job: HeldJob, answer: object) -> Settlement:
-    if answer is None:
+def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settlement:
+    if result is None:
         return _acked(job, None)
-    if isinstance(answer, BaseException):
-        return _judged(consumer, job, answer)
-    if isinstance(answer, type) or inspect.isgenerator(answer) or inspect.isawaitable(answer):
+    if isinstance(result, BaseException):
+        return _classify_safely(consumer, job, result)
+    if isinstance(result, type) or inspect.isgenerator(result) or inspect.isawaitable(result):
         # Nothing of it has run: `raise Retry` forgotten, a yield, an await.
-        found = answer.__name__ if isinstance(answer, type) else type(answer).__name__
-        return _judged(
+        found = result.__name__ if isinstance(result, type) else type(result).__name__
+        return _classify_safely(
             consumer, job, TypeError(f"the handler answered {found}, which is no result")
         )
-    return _acked(job, answer)
+    return _acked(job, result)
 
 
-def failed(
+def from_exception(
     consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
 ) -> list[Settlement]:
     """The handler has raised: what that means for its jobs."""
-    return [_judged(consumer, job, error) for job in jobs]
+    return [_classify_safely(consumer, job, error) for job in jobs]
 
 
-def unreadable(job: HeldJob) -> Settlement | None:
+def from_unreadable(job: HeldJob) -> Settlement | None:
     """How a job ends that no handler can be given: None if it can."""
     for name, value in (("payload", job.payload), ("headers", job.headers)):
         if isinstance(value, Unreadable):
@@ -109,37 +104,39 @@ def unreadable(job: HeldJob) -> Settlement | None:
     return None
 
 
-def too_slow(consumer: AnyConsumer, job: HeldJob) -> Settlement:
+def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
     """The handler's time is over."""
     assert consumer.timeout is not None
     seconds = consumer.timeout.total_seconds()
-    return _judged(consumer, job, TimeoutError(f"the handler was not done after {seconds:g} s"))
+    return _classify_safely(
+        consumer, job, TimeoutError(f"the handler was not done after {seconds:g} s")
+    )
+
+
+def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
+    """Return settlements that release the jobs without using an attempt."""
+    return [Settlement(job, "release") for job in jobs]
 
 
 def _acked(job: HeldJob, result: object) -> Settlement:
-    if job._course.ending and not job._course.ended:
+    if job._transaction.committing and not job._transaction.committed:
         # If it was committed this is told `gone`, which counts as done.
         return Settlement(job, "retry", "its ack was not committed")
-    return Settlement(job, "ack", result=None if job._course.ended else result)
+    return Settlement(job, "ack", result=None if job._transaction.committed else result)
 
 
-def _judged(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
     try:
-        return _judge(consumer, job, error)
-    except BaseException as why:
+        return _classify(consumer, job, error)
+    except BaseException as secondary:
         # An exception may be of any class, whose parts raise what they like.
-        return Settlement(job, "retry", f"{_name(error)}, which cannot be read: {_name(why)}")
+        return Settlement(
+            job, "retry", f"{type_name(error)}, which cannot be read: {type_name(secondary)}"
+        )
 
 
-def _name(error: BaseException) -> str:
-    try:
-        return str(type(error).__qualname__)[:NAME_LIMIT]
-    except BaseException:
-        return "an exception"
-
-
-def _judge(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
-    if job._course.ended:
+def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    if job._transaction.committed:
         return Settlement(job, "ack", error=error_text(error))
     match error:
         case Retry():
@@ -153,63 +150,10 @@ def _judge(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlem
     return Settlement(job, verb, error_text(error))
 
 
-def error_text(error: BaseException) -> str:
-    """What to keep of an exception: type, message, cause, last frames."""
-    lines: list[str] = []
-    for part in (_headlines, _cause, _frames):
-        try:
-            lines += part(error)
-        except BaseException:
-            lines.append("(more cannot be read)")
-    return _storable(lines)
-
-
-def reason_text(wish: Retry | DeadLetter) -> str:
-    """What to keep of a wish: the reason it gives, and the cause it was raised from."""
-    return _storable([_message(wish), *_cause(wish)])
-
-
-def _headlines(error: BaseException) -> list[str]:
-    return [_headline(error)]
-
-
-def _cause(error: BaseException) -> list[str]:
-    return [] if error.__cause__ is None else [f"caused by {_headline(error.__cause__)}"]
-
-
-def _frames(error: BaseException) -> list[str]:
-    if error.__traceback__ is None:
-        return []
-    # The first frame is that of whoever called the handler.
-    frames = traceback.extract_tb(error.__traceback__.tb_next, limit=-FRAMES)
-    return [line.rstrip() for line in frames.format()]
-
-
-def _storable(lines: Iterable[str]) -> str:
-    # PostgreSQL stores neither NUL nor lone surrogates, and the text is not ours to refuse.
-    text = "\n".join(lines)[:ERROR_LIMIT].replace("\0", "\\0")
-    return text.encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
-
-
-def _headline(error: BaseException) -> str:
-    kind = type(error)
-    module = "" if kind.__module__ == "builtins" else f"{kind.__module__}."
-    name = f"{module}{kind.__qualname__}"[:NAME_LIMIT]
-    message = _message(error)
-    return name + (f": {message}" if message else "")
-
-
-def _message(error: BaseException) -> str:
-    try:
-        return str(error)[:MESSAGE_LIMIT]
-    except BaseException:
-        return "(its text cannot be had)"
-
-
 def checked_delay(delay: object) -> timedelta:
     """The delay, if the database can take it."""
     if not isinstance(delay, timedelta):
         raise TypeError(f"delay must be timedelta, not {type(delay).__name__}")
-    if not timedelta(0) <= delay <= LONGEST:
+    if not timedelta(0) <= delay <= MAX_DELAY:
         raise ValueError("delay must be from 0 to 285 years")
     return delay

@@ -27,7 +27,7 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.worker._consumers import AnyConsumer
-from pgq_sql.worker._polling import AT_ONCE, Source, shares
+from pgq_sql.worker._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
 from support.consumers import EFFECTS, ERRORS, NOW, run_async
 from support.servers import Connection, wait_until
 from support.sql import scalar
@@ -45,13 +45,13 @@ def client(database: str, conn: Connection) -> Iterator[Client]:
 
 
 class TestShares:
-    def sources(self, **consumers: AnyConsumer) -> list[Source]:
-        return [Source(name, 5.0, one) for name, one in consumers.items()]
+    def sources(self, **consumers: AnyConsumer) -> list[QueuePoller]:
+        return [QueuePoller(name, 5.0, one) for name, one in consumers.items()]
 
-    def many(self, sources: list[Source], free: int, rounds: int = 2000) -> Counter[str]:
+    def many(self, sources: list[QueuePoller], free: int, rounds: int = 2000) -> Counter[str]:
         got: Counter[str] = Counter()
         for _ in range(rounds):
-            for source, jobs in shares(sources, free).items():
+            for source, jobs in allocate(sources, free).items():
                 got[source.name] += jobs
         return got
 
@@ -64,17 +64,17 @@ class TestShares:
 
     def test_a_limit_bounds_them(self) -> None:
         (source,) = sources = self.sources(q=Consumer(print, limit=5))
-        assert shares(sources, 100) == {source: 5}
+        assert allocate(sources, 100) == {source: 5}
         source.running = 3
-        assert shares(sources, 100) == {source: 2}
+        assert allocate(sources, 100) == {source: 2}
 
     def test_batches_are_counted_in_handlers(self) -> None:
         (source,) = sources = self.sources(q=BatchConsumer(print, size=30))
-        assert shares(sources, 2) == {source: 60}
-        assert shares(sources, 1000) == {source: AT_ONCE}
+        assert allocate(sources, 2) == {source: 60}
+        assert allocate(sources, 1000) == {source: MAX_CLAIM_SIZE}
 
     def test_of_nothing(self) -> None:
-        assert shares([], 3) == {}
+        assert allocate([], 3) == {}
 
 
 class TestWeights:

@@ -19,7 +19,7 @@ import pytest
 from pgq_sql import Client
 from pgq_sql._db import _socket_abort
 from pgq_sql.worker import _listener
-from pgq_sql.worker._watchdog import Patience, Unanswered, Watch
+from pgq_sql.worker._watchdog import CallTimeout, NoResponse, Watchdog
 from support.proxied_worker import PATIENCE, Work, all_done, at_work, both, effects, mended
 from support.proxy import Proxy
 from support.servers import Connection, wait_until
@@ -55,14 +55,14 @@ def no_thread_left() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Patience.__init__, "__defaults__", (BOUND,))
+    monkeypatch.setattr(CallTimeout.__init__, "__defaults__", (BOUND,))
     monkeypatch.setattr(_socket_abort, "CANCEL_PATIENCE", ASKING)
 
 
 @pytest.fixture
 def patient(impatient: None, monkeypatch: pytest.MonkeyPatch) -> None:
     """It is not for the time that an answer may take that a call is given up."""
-    monkeypatch.setattr(Patience.__init__, "__defaults__", (NEVER,))
+    monkeypatch.setattr(CallTimeout.__init__, "__defaults__", (NEVER,))
 
 
 @both
@@ -329,9 +329,9 @@ class TestStop:
 
     def test_whoever_asks_after_it(self, conn: Connection) -> None:
         """Threads that it does not wait for may still ask something."""
-        watch = Watch()
+        watch = Watchdog()
         watch.close(PATIENCE)
-        with pytest.raises(Unanswered), Patience(watch).with_(conn):
+        with pytest.raises(NoResponse), CallTimeout(watch).guard(conn):
             conn.execute("select pg_sleep(1)")
 
     @both

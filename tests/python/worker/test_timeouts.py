@@ -157,7 +157,7 @@ class TestTimeout:
         self, client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """Somebody holds the row of the job: the others do not wait for him for ever."""
-        monkeypatch.setattr(_watchdog.Patience.__init__, "__defaults__", (1.0,))
+        monkeypatch.setattr(_watchdog.CallTimeout.__init__, "__defaults__", (1.0,))
         client.create_queue("r")
         quick = Record()
 

@@ -13,7 +13,7 @@ import pytest
 
 from pgq_sql._db._socket_abort import Line
 from pgq_sql.worker._wakeup import Bell
-from pgq_sql.worker._watchdog import Patience, Unanswered, Watch
+from pgq_sql.worker._watchdog import CallTimeout, NoResponse, Watchdog
 from support.fixtures import Connect
 from support.servers import Connection, wait_until
 from support.sql import scalar
@@ -23,15 +23,15 @@ LOCKS = "select count(*) from pg_locks where relation = 't'::regclass and pid <>
 
 
 @pytest.fixture
-def watch() -> Iterator[Watch]:
-    watch = Watch()
+def watch() -> Iterator[Watchdog]:
+    watch = Watchdog()
     yield watch
     watch.close(PATIENCE)
     assert not any(thread.name == "pgq-watch" for thread in threading.enumerate())
 
 
 class TestWatch:
-    def test_acts_when_it_is_time(self, watch: Watch) -> None:
+    def test_acts_when_it_is_time(self, watch: Watchdog) -> None:
         acted: list[float] = []
         due = time.monotonic() + 0.05
 
@@ -46,7 +46,7 @@ class TestWatch:
         wait_until(lambda: acted, PATIENCE)
         assert acted[0] >= due
 
-    def test_an_earlier_time_comes_first(self, watch: Watch) -> None:
+    def test_an_earlier_time_comes_first(self, watch: Watchdog) -> None:
         woken = threading.Event()
 
         def act(_: float) -> float:
@@ -58,7 +58,7 @@ class TestWatch:
         watch.by(time.monotonic())
         assert woken.wait(PATIENCE)
 
-    def test_what_one_answers_does_not_hide_another(self, watch: Watch) -> None:
+    def test_what_one_answers_does_not_hide_another(self, watch: Watchdog) -> None:
         woken = threading.Event()
         due = time.monotonic() + 0.05
 
@@ -76,12 +76,12 @@ class TestWatch:
 
 class TestPatience:
     def test_gives_up_and_lets_the_server_stop(
-        self, watch: Watch, connect: Connect, conn: Connection
+        self, watch: Watchdog, connect: Connect, conn: Connection
     ) -> None:
         impatient = connect()
         pid = impatient.info.backend_pid
-        patience = Patience(watch, 0.1)
-        with pytest.raises(Unanswered, match=r"no answer within 0\.1 s"), patience.with_(impatient):
+        patience = CallTimeout(watch, 0.1)
+        with pytest.raises(NoResponse, match=r"no answer within 0\.1 s"), patience.guard(impatient):
             impatient.execute("select pg_sleep(1000)")
         assert impatient.closed
         wait_until(
@@ -89,17 +89,17 @@ class TestPatience:
             PATIENCE,
         )
 
-    def test_leaves_who_answers_alone(self, watch: Watch, conn: Connection) -> None:
-        patience = Patience(watch, 60)
+    def test_leaves_who_answers_alone(self, watch: Watchdog, conn: Connection) -> None:
+        patience = CallTimeout(watch, 60)
         for _ in range(3):
-            with patience.with_(conn):
+            with patience.guard(conn):
                 assert scalar(conn, "select 1") == 1
         assert not conn.closed
         assert not patience._calls
 
-    def test_errors_of_others_stay_what_they_are(self, watch: Watch, conn: Connection) -> None:
-        patience = Patience(watch, 60)
-        with pytest.raises(psycopg.errors.SyntaxError), patience.with_(conn):
+    def test_errors_of_others_stay_what_they_are(self, watch: Watchdog, conn: Connection) -> None:
+        patience = CallTimeout(watch, 60)
+        with pytest.raises(psycopg.errors.SyntaxError), patience.guard(conn):
             conn.execute("selec")
         assert not patience._calls
 

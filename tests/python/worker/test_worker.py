@@ -202,7 +202,7 @@ class TestFind:
         with running(worker):
             started.wait(PATIENCE)
             # The first look was in vain, and nobody listens yet.
-            wait_until(lambda: worker._dispatcher and worker._dispatcher._sources["q"].empty)
+            wait_until(lambda: worker._dispatcher and worker._dispatcher._pollers["q"].empty)
             client.enqueue("q")
             go.set()
             record.wait(1)

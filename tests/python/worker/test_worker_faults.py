@@ -17,8 +17,8 @@ from pgq_sql.client._sync.connections import OwnConnections
 from pgq_sql.worker import _polling
 from pgq_sql.worker._dispatcher import Dispatcher
 from pgq_sql.worker._log import log
-from pgq_sql.worker._reconnect import LONGEST_PAUSE, Outage
-from pgq_sql.worker._watchdog import Patience, Watch
+from pgq_sql.worker._reconnect import MAX_PAUSE, Outage
+from pgq_sql.worker._watchdog import CallTimeout, Watchdog
 from support.servers import Connection, wait_until
 from support.workers import (
     PATIENCE,
@@ -157,7 +157,7 @@ class TestLeases:
         with running(worker):
             gate.wait(1)
             with monkeypatch.context() as away:
-                away.setattr(worker._talk._source, "connection", unreachable)
+                away.setattr(worker._own_client._source, "connection", unreachable)
                 # The handler is told, though nobody could be asked.
                 assert gate.jobs[0].lost.wait(PATIENCE)
             gate.open.set()
@@ -267,7 +267,7 @@ class TestSessions:
         with Client("host=/nowhere") as client:
             worker = Worker(client, {"q": Record()})
             with running(worker):
-                wait_until(lambda: worker._dispatcher and worker._dispatcher._trader.resume_at)
+                wait_until(lambda: worker._dispatcher and worker._dispatcher._db.resume_at)
 
 
 def test_outage_is_told_once(caplog: pytest.LogCaptureFixture) -> None:
@@ -277,7 +277,7 @@ def test_outage_is_told_once(caplog: pytest.LogCaptureFixture) -> None:
     pauses = [outage.failed("worker", error) for _ in range(20)]
     outage.failed("leases", error)
     assert pauses[0] < 0.2
-    assert max(pauses) <= LONGEST_PAUSE * 1.25
+    assert max(pauses) <= MAX_PAUSE * 1.25
     outage.over("worker")
     outage.over("worker")
     assert messages(caplog.records, logging.INFO) == []
@@ -294,14 +294,14 @@ def test_what_the_worker_cuts_itself_is_no_outage(
     conn: Connection, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Also not where the cut came after an answer, so that only the next use finds it closed."""
-    watch = Watch()
-    patience, outage = Patience(watch, 60), Outage(log, watch)
-    with patience.with_(conn):
+    watch = Watchdog()
+    patience, outage = CallTimeout(watch, 60), Outage(log, watch)
+    with patience.guard(conn):
         conn.execute("select 1")
-        watch.hurry()
+        watch.abort()
         wait_until(lambda: all(call.line.is_cut for call in patience._calls))
     watch.close(PATIENCE)
-    with pytest.raises(psycopg.OperationalError) as raised, patience.with_(conn):
+    with pytest.raises(psycopg.OperationalError) as raised, patience.guard(conn):
         pass
     assert outage.failed("listener", raised.value) < 1
     outage.over("listener")

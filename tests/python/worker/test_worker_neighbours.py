@@ -12,7 +12,7 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, RunningJob, Worker
 from pgq_sql.worker import _watchdog
-from pgq_sql.worker._round_trip import Exchange
+from pgq_sql.worker._round_trip import RoundTrip
 from support.fixtures import Connect
 from support.servers import Connection, wait_until
 from support.sql import scalar
@@ -75,7 +75,7 @@ class TestLocks:
 
     @pytest.fixture(autouse=True)
     def hasty(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(_watchdog.Patience.__init__, "__defaults__", (2.0,))
+        monkeypatch.setattr(_watchdog.CallTimeout.__init__, "__defaults__", (2.0,))
 
     def test_the_leases_of_the_others_are_kept(self, client: Client, connect: Connect) -> None:
         gate = Gate()
@@ -166,13 +166,13 @@ class TestQueues:
         self, client: Client, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         sizes: list[int] = []
-        run = Exchange.run
+        run = RoundTrip.run
 
-        def watched(exchange: Exchange, settlements: list[object], *rest: object) -> None:
+        def watched(exchange: RoundTrip, settlements: list[object], *rest: object) -> None:
             sizes.append(len(settlements))
             run(exchange, settlements, *rest)  # type: ignore[arg-type]
 
-        monkeypatch.setattr(Exchange, "run", watched)
+        monkeypatch.setattr(RoundTrip, "run", watched)
         client.enqueue_many("q", list(range(2000)))
         record = Record()
         worker = Worker(client, {"q": record, "no": record}, poll_interval=timedelta(seconds=0.05))

@@ -12,7 +12,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, Report, RunningJob, Worker
-from pgq_sql.worker._round_trip import Ask, Exchange
+from pgq_sql.worker._round_trip import ClaimRequest, RoundTrip
 from pgq_sql.worker._settlements import Settlement
 from support.fixtures import AsRole
 from support.servers import Connection, wait_until
@@ -45,13 +45,13 @@ class Lossy:
     def __init__(self, before: bool) -> None:
         self.before = before
         self.cut = 0
-        self.run = Exchange.run
+        self.run = RoundTrip.run
 
     def __call__(
         self,
-        exchange: Exchange,
+        exchange: RoundTrip,
         settlements: Sequence[Settlement],
-        asks: Sequence[Ask],
+        asks: Sequence[ClaimRequest],
         *rest: Any,
     ) -> None:
         if not settlements or self.cut:
@@ -93,7 +93,7 @@ class TestAnswers:
         before: bool,
     ) -> None:
         lossy = Lossy(before)
-        monkeypatch.setattr(Exchange, "run", lambda *a: lossy(*a))
+        monkeypatch.setattr(RoundTrip, "run", lambda *a: lossy(*a))
         client.enqueue("q")
         worker = Worker(client, {"q": handler})
         with running(worker):
@@ -149,16 +149,16 @@ class TestAnswers:
     def test_one_bad_settlement_does_not_stop_the_others(
         self, client: Client, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        run = Exchange.run
+        run = RoundTrip.run
 
         def picky(
-            exchange: Exchange, settlements: Sequence[Settlement], asks: Sequence[Ask], *rest: Any
+            exchange: RoundTrip, settlements: Sequence[Settlement], asks: Sequence[ClaimRequest], *rest: Any
         ) -> None:
             if any(one.job.payload == 5 for one in settlements):
                 raise psycopg.ProgrammingError("not this one")
             run(exchange, settlements, asks, *rest)
 
-        monkeypatch.setattr(Exchange, "run", picky)
+        monkeypatch.setattr(RoundTrip, "run", picky)
         client.enqueue_many("q", list(range(10)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": Record()}, concurrency=10)
         with running(worker):

@@ -96,7 +96,7 @@ def test_an_answer_of_the_commit_that_is_lost(client: Client, conn: Connection) 
         with job.transaction() as mine:
             mine.execute(WRITE)
         # As if the answer had not come.
-        job._course.ended = job._course.ending = False
+        job._transaction.ended = job._transaction.ending = False
         raise psycopg.OperationalError("the connection was lost")
 
     report = Worker(client, {"q": handle}).run(until_idle=True)

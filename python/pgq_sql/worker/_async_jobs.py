@@ -1,0 +1,80 @@
+"""Handlers that are coroutines, in the event loop of the caller."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, asynccontextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+from psycopg import AsyncConnection
+
+from .._db._caller_transaction import AsyncJoinable
+from ..client import AsyncClient
+from ..models import Child
+from ._jobs import HeldJob, ids_and_tokens
+from ._transaction import (
+    WorkerContext,
+    abortable,
+    committing,
+    handler_block,
+    require_acked,
+    require_context,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class AsyncRunningJob(HeldJob):
+    """A job in the hands of a handler that is a coroutine."""
+
+    _context: WorkerContext[AsyncClient] | None = field(default=None, compare=False, repr=False)
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """A transaction in which what the block does commits together with the job's ack, or not.
+
+        All is as in `RunningJob.transaction`.
+        """
+        client, call_timeout = require_context(self._context)
+        async with client._borrow() as conn:
+            with abortable([self], conn, call_timeout) as call, ExitStack() as after_commit:
+                async with conn.transaction():
+                    await client.require_lease(self.job_id, self.token, conn=conn)
+                    with handler_block(call, conn):
+                        yield conn
+                    after_commit.enter_context(committing([self._transaction]))
+                    outcome = await client.ack(self.job_id, self.token, conn=conn)
+                    require_acked([self], [outcome])
+
+    async def ack(self, *, conn: AsyncJoinable) -> None:
+        """Ack in a transaction of the caller's, as `RunningJob.ack`."""
+        client, _ = require_context(self._context)
+        require_acked([self], [await client.ack(self.job_id, self.token, conn=conn)])
+        self._transaction.committing = True
+
+    async def child_results(self) -> list[Child]:
+        """How the job's children have ended, as `RunningJob.child_results`."""
+        client, _ = require_context(self._context)
+        return await client.child_results(self.job_id, conn=self._transaction.conn)
+
+
+class AsyncBatch(tuple[AsyncRunningJob, ...]):
+    """Jobs of one queue in the hands of a batch handler that is a coroutine."""
+
+    __slots__ = ()
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """A transaction in which what the block does commits together with all acks, or not.
+
+        All is as in `Batch.transaction`.
+        """
+        client, call_timeout = require_context(self[0]._context)
+        async with client._borrow() as conn:
+            with abortable(self, conn, call_timeout) as call, ExitStack() as after_commit:
+                async with conn.transaction():
+                    with handler_block(call, conn):
+                        yield conn
+                    after_commit.enter_context(committing([job._transaction for job in self]))
+                    rows = await client.ack_many(*ids_and_tokens(self), conn=conn)
+                    require_acked(self, [row.outcome for row in rows])

@@ -1,0 +1,72 @@
+"""How a handler's run ends: what it may raise, and what that means for its job."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Iterable
+
+ERROR_LIMIT = 4000
+"""Characters of error text that are kept with a job."""
+NAME_LIMIT = 300
+MESSAGE_LIMIT = 1000
+FRAMES = 6
+
+
+def error_text(error: BaseException) -> str:
+    """What to keep of an exception: type, message, cause, last frames."""
+    lines: list[str] = []
+    for part in (_headlines, _cause, _frames):
+        try:
+            lines += part(error)
+        except BaseException:
+            lines.append("(more cannot be read)")
+    return _storable(lines)
+
+
+def reason_text(error: BaseException) -> str:
+    """What to keep of a wish: the reason it gives, and the cause it was raised from."""
+    return _storable([_message(error), *_cause(error)])
+
+
+def _headlines(error: BaseException) -> list[str]:
+    return [_headline(error)]
+
+
+def _cause(error: BaseException) -> list[str]:
+    return [] if error.__cause__ is None else [f"caused by {_headline(error.__cause__)}"]
+
+
+def _frames(error: BaseException) -> list[str]:
+    if error.__traceback__ is None:
+        return []
+    # The first frame is that of whoever called the handler.
+    frames = traceback.extract_tb(error.__traceback__.tb_next, limit=-FRAMES)
+    return [line.rstrip() for line in frames.format()]
+
+
+def _storable(lines: Iterable[str]) -> str:
+    # PostgreSQL stores neither NUL nor lone surrogates, and the text is not ours to refuse.
+    text = "\n".join(lines)[:ERROR_LIMIT].replace("\0", "\\0")
+    return text.encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
+
+
+def _headline(error: BaseException) -> str:
+    kind = type(error)
+    module = "" if kind.__module__ == "builtins" else f"{kind.__module__}."
+    name = f"{module}{kind.__qualname__}"[:NAME_LIMIT]
+    message = _message(error)
+    return name + (f": {message}" if message else "")
+
+
+def _message(error: BaseException) -> str:
+    try:
+        return str(error)[:MESSAGE_LIMIT]
+    except BaseException:
+        return "(its text cannot be had)"
+
+
+def type_name(error: BaseException) -> str:
+    try:
+        return str(type(error).__qualname__)[:NAME_LIMIT]
+    except BaseException:
+        return "an exception"
