@@ -1,6 +1,6 @@
-"""Metrics for Prometheus: the state of the queues, what workers did, how long handlers took.
+"""Prometheus metrics for queue state, worker outcomes and handler duration.
 
-`QueueMetrics` and `WorkerMetrics` are collectors to register; `timed` decorates handlers.
+Register `QueueMetrics` and `WorkerMetrics` as collectors, and decorate handlers with `timed`.
 """
 
 from __future__ import annotations
@@ -25,32 +25,32 @@ OUTCOMES = ("acked", "retried", "dead", "released", "lost")
 SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900)
 
 JOB_SECONDS = Histogram(
-    "pgq_job_seconds", "How long handlers took for a job, or a batch.", ["queue"], buckets=SECONDS
+    "pgq_job_seconds", "Handler duration per job or batch.", ["queue"], buckets=SECONDS
 )
 
 log = logging.getLogger("pgq_sql.metrics")
 
 
 class QueueMetrics(Collector):
-    """The state of all queues, asked for at each scrape in one statement.
+    """Collects the state of all queues with one statement per scrape.
 
-    One process should register it: the figures are the database's, not the process's. Its cost
-    is bounded as that of `queue_stats` is. While the database cannot be asked, `pgq_up` is 0 and
-    the others are missing.
+    Register it in one process only, because the values describe the whole database. Its cost is
+    bounded like that of `queue_stats`. If the query fails, `pgq_up` is 0 and the other metrics are
+    omitted.
     """
 
     def __init__(self, client: Client) -> None:
         if not isinstance(client, Client):
-            raise TypeError(f"a scrape asks through a Client, not {type(client).__name__}")
+            raise TypeError(f"client must be a Client, not {type(client).__name__}")
         self._client = client
         self._outage = Outage(log)
 
     def describe(self) -> list[Metric]:
-        """What there is, for the registry, which asks when the database may be away."""
+        """Describe the metrics without a query, so that registration works during an outage."""
         return [_up(0), *_gauges([])]
 
     def collect(self) -> list[Metric]:
-        """Ask the database."""
+        """Query the database and return the current values."""
         try:
             states = all_stats(self._client)
         except (psycopg.Error, PgqError) as error:
@@ -61,24 +61,24 @@ class QueueMetrics(Collector):
 
 
 class WorkerMetrics(Collector):
-    """What the workers of this process have done, taken together."""
+    """Collects the combined counts of the given workers."""
 
     def __init__(self, *workers: Worker | AsyncWorker) -> None:
         self._workers = workers
 
     def collect(self) -> list[Metric]:
-        """Read their reports."""
+        """Return the sums of the workers' reports."""
         reports = [worker.report for worker in self._workers]
         claimed = CounterMetricFamily("pgq_worker_claimed", "Jobs that were claimed.")
         claimed.add_metric([], sum(report.claimed for report in reports))
-        jobs = CounterMetricFamily("pgq_worker_jobs", "Claims by their end.", labels=["outcome"])
+        jobs = CounterMetricFamily("pgq_worker_jobs", "Claims by outcome.", labels=["outcome"])
         for outcome in OUTCOMES:
             jobs.add_metric([outcome], sum(getattr(report, outcome) for report in reports))
         return [claimed, jobs]
 
 
 def timed(handler: HandlerT) -> HandlerT:
-    """The handler with its runs measured in `pgq_job_seconds`, also those that fail."""
+    """Decorate a handler to record every call, including failed ones, in `pgq_job_seconds`."""
     return wrap_handler(handler, _measured)
 
 
@@ -92,17 +92,17 @@ def _measured(work: Work) -> Iterator[Callable[[object], None]]:
 
 
 def _up(value: int) -> GaugeMetricFamily:
-    return GaugeMetricFamily("pgq_up", "Whether the database answers.", value)
+    return GaugeMetricFamily("pgq_up", "Whether the database query succeeded.", value)
 
 
 def _gauges(states: list[QueueState]) -> list[GaugeMetricFamily]:
     jobs = GaugeMetricFamily("pgq_jobs", "Jobs by state.", labels=["queue", "state"])
     exact = GaugeMetricFamily(
-        "pgq_jobs_exact", "0 where a number of jobs is a lower limit.", labels=["queue"]
+        "pgq_jobs_exact", "0 if a job count is only a lower bound.", labels=["queue"]
     )
     oldest = GaugeMetricFamily(
         "pgq_oldest_ready_seconds",
-        "How late the queue is: since when its first ready job has been due; 0: none is ready.",
+        "Time since the oldest ready job became due, or 0 if no job is ready.",
         labels=["queue"],
     )
     paused = GaugeMetricFamily("pgq_paused", "Whether the queue is paused.", labels=["queue"])

@@ -1,16 +1,18 @@
-"""Traces by OpenTelemetry: a span for each enqueue and for each run of a handler.
+"""OpenTelemetry spans for enqueue calls and handler calls.
 
-The trace's context travels in the job's headers, as W3C Trace Context unless the application has
-set another propagator. Names are those of OpenTelemetry's conventions for messaging.
+The trace context is stored in the job's headers, in W3C Trace Context format unless the application
+has set another propagator. Names follow OpenTelemetry's messaging conventions.
 
-* `TracedClient`, `TracedAsyncClient`: `send emails`, of kind PRODUCER. `enqueue_many` and `publish`
-  make one span, whose context goes into each job. A context that the caller put into the headers
-  stays, and the span links to it.
-* `traced(handler)`: `process emails`, of kind CONSUMER. A job's span is a child of the one that
-  enqueued it and links to it too, a batch's begins a trace and links to those of all its jobs.
+* `TracedClient` and `TracedAsyncClient` create PRODUCER spans such as `send emails`. `enqueue_many`
+  and `publish` create one span and store its context in every job. If the caller's headers already
+  contain a context, it is kept and the span links to it.
 
-An exception makes the span an error, also DeadLetter. Retry and Snooze do not: they are what the
-handler wants. `messaging.pgq_sql.disposition` tells which it was, or `ack`.
+* `traced(handler)` creates CONSUMER spans such as `process emails`. A job's span is a child of the
+  producer's span and also links to it. A batch's span starts a new trace and links to the producer
+  span of each job.
+
+Any exception other than Retry and Snooze sets the span's status to error. The attribute
+`messaging.pgq_sql.disposition` records an ack, Retry, DeadLetter or Snooze.
 """
 
 from __future__ import annotations
@@ -32,21 +34,21 @@ from .worker._decorators import HandlerT, Work, jobs_of, wrap_handler
 
 Row: TypeAlias = tuple[Any, ...]
 
-# What each calls its destination.
+# The traced SQL functions, and the argument that names the destination of each.
 SENDS = {"enqueue": "queue", "enqueue_many": "queue", "publish": "topic"}
 BATCH = "messaging.batch.message_count"
 MESSAGE_ID = "messaging.message.id"
 OUTCOME = "messaging.pgq_sql.outcome"
-"""Of an enqueue: inserted, existing or replaced."""
+"""The outcome of an enqueue: inserted, existing or replaced."""
 ATTEMPT = "messaging.pgq_sql.attempt"
 DISPOSITION = "messaging.pgq_sql.disposition"
-"""What the handler wants for its job: ack, retry, dead_letter or snooze."""
+"""The settlement that the handler requested: ack, retry, dead_letter or snooze."""
 
 _tracer = trace.get_tracer("pgq_sql", schema_url="https://opentelemetry.io/schemas/1.44.0")
 
 
 class TracedClient(Client):
-    """`Client` whose enqueues are spans, and whose jobs carry their context."""
+    """A `Client` that creates a span for each enqueue and stores its context in the jobs."""
 
     def _rows(self, conn: Joinable | None, function: str, **arguments: object) -> list[Row]:
         if function not in SENDS:
@@ -58,7 +60,7 @@ class TracedClient(Client):
 
 
 class TracedAsyncClient(AsyncClient):
-    """`AsyncClient` whose enqueues are spans, and whose jobs carry their context."""
+    """An `AsyncClient` that creates a span for each enqueue and stores its context in the jobs."""
 
     async def _rows(
         self, conn: AsyncJoinable | None, function: str, **arguments: object
@@ -72,10 +74,10 @@ class TracedAsyncClient(AsyncClient):
 
 
 def traced(handler: HandlerT) -> HandlerT:
-    """The handler with a span around each of its runs.
+    """Decorate a handler to run each call in a new span, which becomes the current span.
 
-    It is a function or coroutine function that takes a job, or a batch. With options, so:
-    `Consumer(traced(handler), …)`. Code in it finds the span as the current one.
+    The handler may be sync or async, and may take a job or a batch. To set options, write
+    `Consumer(traced(handler), ...)`.
     """
     return wrap_handler(handler, _processing)
 
@@ -84,10 +86,10 @@ def traced(handler: HandlerT) -> HandlerT:
 def _sending(
     function: str, arguments: dict[str, object]
 ) -> Iterator[Callable[[Sequence[Row]], None]]:
-    """Put a new span's context into the headers to be sent; the answer is to be told."""
+    """Start a producer span, add its context to the headers, and yield a callback for the rows."""
     many = function == "enqueue_many"
     payloads = arguments["payloads"] if many else None
-    # Whatever is of a wrong type goes on as it is, to be refused by those who know how.
+    # Pass arguments of the wrong type through unchanged, for the client or the server to reject.
     count = len(payloads) if isinstance(payloads, Sequence) else 1
     given = arguments["headers"]
     headers = [given] if not many else list(given) if _is_list(given) else [None] * count
@@ -121,7 +123,7 @@ def _sending(
 
 @contextmanager
 def _processing(work: Work) -> Iterator[Callable[[object], None]]:
-    """A span for a handler's run; what the handler answers is to be told."""
+    """Start a consumer span, and yield a callback for the handler's return value."""
     jobs = jobs_of(work)
     single = isinstance(work, Job)
     attributes: dict[str, AttributeValue] = (
@@ -135,7 +137,7 @@ def _processing(work: Work) -> Iterator[Callable[[object], None]]:
         for job, context in zip(jobs, contexts, strict=True)
         if (found := _span_context(context)) is not None
     ]
-    # A worker may have been started in a span: no parent of its jobs, but worth a link.
+    # If the worker was started inside a span, link to that span instead of making it the parent.
     if (ambient := trace.get_current_span().get_span_context()).is_valid:
         links.append(Link(ambient))
     token = current.attach(contexts[0] if single else Context())
@@ -218,13 +220,13 @@ def _record_error(
         text = str(error)
         span.record_exception(error, attributes)
     except BaseException:
-        # An exception's text may fail too, and the handler's own exception is the one to tell.
-        text = "(its text cannot be had)"
+        # str(error) can raise, and that must not replace the handler's exception.
+        text = "(message unavailable)"
     span.set_status(Status(StatusCode.ERROR, text))
 
 
 class _HeaderGetter(Getter[Mapping[str, object]]):
-    """Reads headers, in which a producer may have put any JSON."""
+    """Reads string values from job headers, which may contain any JSON."""
 
     def get(self, carrier: Mapping[str, object], key: str) -> list[str] | None:
         value = carrier.get(key)
@@ -238,7 +240,7 @@ _HEADER_GETTER = _HeaderGetter()
 
 
 def _extract_context(headers: object) -> Context:
-    """The context that came with a job; an empty one if it has none that can be read."""
+    """Return the trace context in `headers`, or an empty context if there is no valid one."""
     if not isinstance(headers, Mapping):
         return Context()
     return propagate.extract(headers, Context(), _HEADER_GETTER)

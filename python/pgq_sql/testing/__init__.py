@@ -1,7 +1,7 @@
-"""Testing what enqueues and what handles jobs, on a real PostgreSQL.
+"""Helpers for testing producers and handlers against a real PostgreSQL server.
 
-The pytest plugin that goes with it is loaded wherever this package and pytest are installed. It
-starts nothing before a test asks for one of its fixtures:
+The accompanying pytest plugin loads automatically when this package is installed. It starts
+nothing until a test requests one of its fixtures:
 
     def test_signup(pgq_client):
         pgq_client.create_queue("mails")
@@ -9,8 +9,8 @@ starts nothing before a test asks for one of its fixtures:
         assert_enqueued(pgq_client, "mails", payload={"to": "ada"})
         assert drain(pgq_client, {"mails": send}).acked == 1
 
-`pgq_database` is the connection string of a database of the test's own, `pgq_client` and
-`pgq_async_client` are clients on it. The functions take any other client just as well.
+`pgq_database` is the connection string of a database created for the test. `pgq_client` and
+`pgq_async_client` are connected to it. The helpers also accept any other client.
 """
 
 from ._asserts import assert_enqueued, assert_not_enqueued, enqueued

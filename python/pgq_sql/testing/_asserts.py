@@ -1,4 +1,4 @@
-"""Asking what is enqueued, and saying clearly what is there instead."""
+"""Assertions about enqueued jobs."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def every_job(
     state: State | None = None,
     payload_has: object = None,
 ) -> Iterator[JobState]:
-    """All pages of `list_jobs`."""
+    """Yield the jobs from every page of `list_jobs`."""
     after = 0
     while page := client.list_jobs(
         queue=queue, state=state, payload_has=payload_has, after=after, n=PAGE_SIZE
@@ -42,10 +42,10 @@ def enqueued(
     payload_has: object = None,
     state: State | None = None,
 ) -> list[JobState]:
-    """The jobs that are to run or do run, in id order; with `state` those in that state.
+    """Return the matching jobs in id order: those in `state`, or by default all unfinished ones.
 
-    `payload` is the whole payload, as it is after its way through the database; `payload_has` a
-    part of it, as for `list_jobs`. What is None lets everything through.
+    `payload` must equal the whole payload after a round trip through the database. `payload_has`
+    matches part of it, as in `list_jobs`. A filter that is None matches every job.
     """
     part = payload if payload_has is None else payload_has
     jobs = [
@@ -68,9 +68,9 @@ def assert_enqueued(
     state: State | None = None,
     n: int | None = None,
 ) -> list[JobState]:
-    """Fail unless there is such a job, or exactly `n`; the answer is those there are.
+    """Assert that at least one job matches, or exactly `n`, and return the matching jobs.
 
-    The arguments are those of `enqueued`.
+    See `enqueued` for the filters.
     """
     __tracebackhide__ = True
     jobs = enqueued(client, queue, payload=payload, payload_has=payload_has, state=state)
@@ -90,13 +90,13 @@ def assert_not_enqueued(
     payload_has: object = None,
     state: State | None = None,
 ) -> None:
-    """Fail if there is such a job. The arguments are those of `enqueued`."""
+    """Assert that no job matches. See `enqueued` for the filters."""
     __tracebackhide__ = True
     assert_enqueued(client, queue, payload=payload, payload_has=payload_has, state=state, n=0)
 
 
 def _stored(client: Client, payload: object) -> object:
-    """A payload as a job would have it: through the client's encoder, jsonb and its decoder."""
+    """Return `payload` after passing it through the client's encoder, jsonb and the decoder."""
     _, values = client._statements.call("enqueue", {"payload": payload})
     text = client._statements.fill("select %(payload)s::jsonb")
     with translated(), client._borrow() as conn:
@@ -117,17 +117,17 @@ def _describe_filter(
 
 
 def _describe_jobs(client: Client, found: Sequence[JobState]) -> str:
-    """What is in the database, ended jobs too: often the job is there, but not as expected."""
+    """List the database's jobs, including finished ones, to help the reader spot a near match."""
     jobs = list(islice(every_job(client), MAX_LISTED + 1))
     if not jobs:
-        return "there are no jobs at all"
+        return "the database has no jobs"
     ids = {job.job_id for job in found}
     lines = [
         f"{'*' if job.job_id in ids else ' '} {_describe_job(job)}" for job in jobs[:MAX_LISTED]
     ]
     if len(jobs) > MAX_LISTED:
         lines.append("  and more")
-    return "\n".join(["there are:", *lines])
+    return "\n".join(["jobs in the database:", *lines])
 
 
 def _describe_job(job: JobState) -> str:

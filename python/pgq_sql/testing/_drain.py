@@ -1,4 +1,4 @@
-"""Running the jobs of a test: a worker's judgement, in the test's own thread."""
+"""Runs jobs in the test's own thread and settles them as a worker would."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ from ._asserts import every_job
 log = logging.getLogger("pgq_sql.testing")
 
 MAX_RUNS = 1000
-"""Runs after which a drain without a limit is taken for one that never ends."""
+"""The number of runs after which a drain without a limit raises Runaway."""
 
 CLOSE_TIMEOUT = 5.0
 
 
 class Runaway(AssertionError):
-    """The jobs don't come to an end; probably a handler enqueues or puts off for ever."""
+    """The queues never became empty, probably because a handler keeps enqueuing or snoozing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,48 +52,48 @@ class Run:
     """One run of one job."""
 
     job: Job
-    """As its handler saw it."""
+    """The job as passed to the handler."""
     outcome: str
-    """acked, retried, dead, released, or lost: ended by somebody else, or by the lease."""
+    """One of acked, retried, dead, released and lost; see `Drained`."""
     error: str | None = None
-    """What is kept with the job, unless it was acked or lost."""
+    """The error text stored with the job, or None if the job was acked or lost."""
     exception: BaseException | None = None
-    """What the handler raised, `Retry`, `DeadLetter` and `Snooze` included."""
+    """The exception that the handler raised, including `Retry`, `DeadLetter` and `Snooze`."""
 
     def __str__(self) -> str:
-        line = f"job {self.job.job_id} of {self.job.queue}, attempt {self.job.attempt}: "
+        line = f"job {self.job.job_id} in queue {self.job.queue}, attempt {self.job.attempt}: "
         return line + self.outcome + (f": {self.error.partition(chr(10))[0]}" if self.error else "")
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Drained:
-    """What a drain did: its runs in their order, and how many ended in which way."""
+    """The result of a drain: its runs in order, and their number by outcome."""
 
     runs: tuple[Run, ...] = ()
 
     @property
     def acked(self) -> int:
-        """The handler returned."""
+        """The number of runs that succeeded."""
         return self._count("acked")
 
     @property
     def retried(self) -> int:
-        """It raised, and the job will run again."""
+        """The number of runs that failed and led to a retry."""
         return self._count("retried")
 
     @property
     def dead(self) -> int:
-        """It raised `DeadLetter`, or anything else at the job's last attempt."""
+        """The number of runs that raised `DeadLetter` or failed on the job's last attempt."""
         return self._count("dead")
 
     @property
     def released(self) -> int:
-        """It raised `Snooze`."""
+        """The number of runs that raised `Snooze`."""
         return self._count("released")
 
     @property
     def lost(self) -> int:
-        """Ended by somebody else, or by the lease."""
+        """The number of runs whose claim was ended by another session or by lease expiry."""
         return self._count("lost")
 
     def _count(self, outcome: str) -> int:
@@ -111,20 +111,20 @@ def drain(
     with_scheduled: bool = False,
     reraise: bool = False,
 ) -> Drained:
-    """Run the jobs that are ready, and those that become so meanwhile, until there are none.
+    """Run jobs until none is ready, including jobs that become ready in the meantime.
 
-    Handlers run in this thread, one after the other; each job is claimed and settled in the
-    database as `Worker` would do it. `limit`: at most so many runs. Without it 1000 runs are a
-    `Runaway`.
+    Handlers run one at a time in the calling thread. Jobs are claimed and settled in the database
+    as they are by a `Worker`. `limit` is the maximum number of runs. Without a limit, `Runaway` is
+    raised if a job is still ready after 1000 runs.
 
-    `with_scheduled`: when no job is ready, the next one that is due later runs as if its time had
-    come, and so on: retries go on until they succeed or are dead.
+    With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
+    then continue until the job succeeds or is dead-lettered.
 
-    Whatever a handler raises is judged as `Worker` does, and noted in the answer. `reraise`: an
-    exception that is not a `Retry`, `DeadLetter` or `Snooze` comes out, after its job was settled.
-    What isn't an `Exception`, such as KeyboardInterrupt or pytest's own, always does.
+    A handler's exception settles the job and is recorded in the result. With `reraise=True` it is
+    then raised again, unless it is a `Retry`, `DeadLetter` or `Snooze`. Exceptions that do not
+    derive from `Exception`, such as KeyboardInterrupt and pytest's outcomes, always propagate.
     """
-    # Never run: it refuses what a worker refuses, and names the claims as a worker does.
+    # This worker never runs. It validates the arguments and provides the label for the claims.
     worker = Worker(client, handlers)
     with closing(
         _InlineWorker(worker, RunningJob, client, limit, with_scheduled, reraise)
@@ -151,9 +151,9 @@ async def async_drain(
     with_scheduled: bool = False,
     reraise: bool = False,
 ) -> Drained:
-    """`drain` for handlers that are coroutines: they run in this event loop, one after the other.
+    """Like `drain`, for coroutine handlers, which run one at a time in the current event loop.
 
-    Between them it waits for the database, and holds the loop up meanwhile.
+    The database calls between handlers block the event loop.
     """
     worker = AsyncWorker(client, handlers)
     with (
@@ -177,7 +177,7 @@ async def async_drain(
 
 
 class _InlineWorker:
-    """A worker's parts, put together for one thread."""
+    """Claims and settles one job at a time in the calling thread, using a worker's components."""
 
     def __init__(
         self,
@@ -189,7 +189,7 @@ class _InlineWorker:
         reraise: bool,
     ) -> None:
         if limit is not None and limit < 0:
-            raise ValueError("limit must not be negative")
+            raise ValueError(f"limit must be at least 0, not {limit}")
         self.runs: list[Run] = []
         self._limit = limit
         self._with_scheduled = with_scheduled
@@ -233,7 +233,7 @@ class _InlineWorker:
         return None
 
     def finish(self, settlement: Settlement, raised: BaseException | None = None) -> None:
-        """Settle a job that has run; raise again what is to come out."""
+        """Settle a job, record the run, and raise the handler's exception if it must propagate."""
         outcome = self._settle(settlement)
         error = None if outcome in {"acked", "lost"} else settlement.error
         self.runs.append(Run(settlement.job, outcome, error, raised))
@@ -243,18 +243,18 @@ class _InlineWorker:
             raise raised
 
     def close(self) -> None:
-        """Renew no more leases."""
+        """Stop the lease and watchdog threads."""
         self._leases.close(CLOSE_TIMEOUT)
         self._watchdog.close(CLOSE_TIMEOUT)
 
     def lost(self, job: HeldJob) -> None:
-        """The answer of its settlement tells enough."""
+        """Set `job.lost`. The outcome is recorded when the job is settled."""
         job.lost.set()
 
     abandon = timed_out = lost
 
     def _claim_ready(self) -> ClaimRequest | None:
-        """Claim a job, of the first queue that has one."""
+        """Claim one job from the first queue that has a ready job."""
         for poller in self._pollers:
             request = ClaimRequest(poller, n=1, with_due_time=False)
             self._round_trip.run([], [request])
@@ -263,7 +263,7 @@ class _InlineWorker:
         return None
 
     def _promote(self) -> bool:
-        """Let the job that is due next run now; False if none is."""
+        """Promote the scheduled job that is due next, and return whether there was one."""
         waiting = [
             job
             for poller in self._pollers

@@ -1,4 +1,4 @@
-"""Handlers that are coroutines, in the event loop of the caller."""
+"""The jobs and batches that coroutine handlers receive."""
 
 from __future__ import annotations
 
@@ -25,16 +25,13 @@ from ._transaction import (
 
 @dataclass(frozen=True, slots=True)
 class AsyncRunningJob(HeldJob):
-    """A job in the hands of a handler that is a coroutine."""
+    """A claimed job, as passed to a coroutine handler."""
 
     _context: WorkerContext[AsyncClient] | None = field(default=None, compare=False, repr=False)
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
-        """A transaction in which what the block does commits together with the job's ack, or not.
-
-        All is as in `RunningJob.transaction`.
-        """
+        """Open a transaction that also acks the job. See `RunningJob.transaction`."""
         client, call_timeout = require_context(self._context)
         async with client._borrow() as conn:
             with abortable([self], conn, call_timeout) as call, ExitStack() as after_commit:
@@ -47,28 +44,25 @@ class AsyncRunningJob(HeldJob):
                     require_acked([self], [outcome])
 
     async def ack(self, *, conn: AsyncJoinable) -> None:
-        """Ack in a transaction of the caller's, as `RunningJob.ack`."""
+        """Ack the job in the caller's transaction. See `RunningJob.ack`."""
         client, _ = require_context(self._context)
         require_acked([self], [await client.ack(self.job_id, self.token, conn=conn)])
         self._transaction.committing = True
 
     async def child_results(self) -> list[Child]:
-        """How the job's children have ended, as `RunningJob.child_results`."""
+        """Return the outcomes of the job's children. See `RunningJob.child_results`."""
         client, _ = require_context(self._context)
         return await client.child_results(self.job_id, conn=self._transaction.conn)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):
-    """Jobs of one queue in the hands of a batch handler that is a coroutine."""
+    """Claimed jobs of one queue, as passed to a coroutine batch handler."""
 
     __slots__ = ()
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
-        """A transaction in which what the block does commits together with all acks, or not.
-
-        All is as in `Batch.transaction`.
-        """
+        """Open a transaction that also acks every job. See `Batch.transaction`."""
         client, call_timeout = require_context(self[0]._context)
         async with client._borrow() as conn:
             with abortable(self, conn, call_timeout) as call, ExitStack() as after_commit:

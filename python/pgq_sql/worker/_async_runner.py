@@ -1,4 +1,4 @@
-"""Handlers that are coroutines, in the event loop of the caller."""
+"""Runs coroutine handlers in the caller's event loop."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from ._runner import RunnerEvents, Unit
 from ._settlements import Settlement, from_exception, from_result, released
 
 CANCEL_TIMEOUT = 5.0
-"""Seconds for cancelled handlers to end, when the worker does."""
+"""Seconds that a stopping worker waits for cancelled handlers."""
 
 
 class AsyncRunner:
-    """At most so many tasks, begun in the order of submission.
+    """Runs at most `size` handler tasks at a time, started in submission order.
 
-    The dispatcher, in a thread of its own, submits and cancels; all else is the loop's.
+    The `Runner` methods are called from the worker's threads. The rest runs in the event loop.
     """
 
     _events: RunnerEvents
@@ -42,39 +42,39 @@ class AsyncRunner:
         self._finished_settlements: list[Settlement] = []
 
     def start(self, events: RunnerEvents) -> Self:
-        """Answer to this worker from now on."""
+        """Set the receiver of this runner's events."""
         self._events = events
         return self
 
     def submit(self, units: Iterable[Unit]) -> None:
-        """Run these, in this order, when there is room."""
+        """Queue the units to be started in this order."""
         self._pending.extend(units)
         self._call_in_loop(self._start_tasks)
 
     def take_pending(self) -> list[Unit]:
-        """Those that have not begun; they will not run."""
+        """Remove and return the units whose handlers have not started."""
         units: list[Unit] = []
         while self._pending:
             try:
                 units.append(self._pending.popleft())
-            except IndexError:  # the loop was faster
+            except IndexError:  # the event loop took the last one
                 break
         return units
 
     def cancel(self, unit: Unit) -> None:
-        """Cancel its task."""
+        """Cancel the unit's task if it is running."""
         self._call_in_loop(self._cancel, unit[0].key)
 
     def _call_in_loop(self, function: Callable[..., None], *arguments: object) -> None:
-        # A loop that was closed meanwhile runs nothing any more.
+        # RuntimeError means that the loop is closed, so there is nothing left to do.
         with suppress(RuntimeError):
             self._loop.call_soon_threadsafe(function, *arguments)
 
     def close(self, timeout: float) -> None:
-        """Nothing to do in the dispatcher's thread: see `gone`."""
+        """Do nothing: the event loop waits for the tasks in `wait_closed`."""
 
     async def wait_closed(self) -> None:
-        """Until what was cancelled has ended, if it does so soon."""
+        """Wait up to `CANCEL_TIMEOUT` for the remaining tasks."""
         if self._running:
             await asyncio.wait(self._running.values(), timeout=CANCEL_TIMEOUT)
 
@@ -82,7 +82,7 @@ class AsyncRunner:
         while self._pending and len(self._running) < self._size:
             try:
                 unit = self._pending.popleft()
-            except IndexError:  # taken back
+            except IndexError:  # take_pending took the last one
                 return
             task = self._create_task(self._run_handler(unit))
             self._running[unit[0].key] = task
@@ -92,7 +92,7 @@ class AsyncRunner:
         self, work: Coroutine[Any, Any, list[Settlement]]
     ) -> asyncio.Task[list[Settlement]]:
         if sys.version_info >= (3, 12) and self._loop.get_task_factory() is None:
-            # Begun at once: a handler that waits for nothing then costs no turn of the loop.
+            # With an eager start, a handler that never suspends needs no extra loop iteration.
             return asyncio.Task(work, loop=self._loop, eager_start=True)
         return self._loop.create_task(work)
 
@@ -101,10 +101,10 @@ class AsyncRunner:
         del self._running[key]
         self._cancelled.discard(key)
         if not self._finished_units:
-            # Once for all that end in this turn of the loop: each time costs more than a handler.
+            # Report once per loop iteration: a report costs more than a trivial handler.
             self._loop.call_soon(self._report_finished)
         self._finished_units.append(unit)
-        # Cancelled before it began: then nothing of it has run.
+        # _run_handler catches cancellation, so a cancelled task never started its handler.
         self._finished_settlements += released(unit) if task.cancelled() else task.result()
         self._start_tasks()
 
@@ -120,7 +120,7 @@ class AsyncRunner:
 
     async def _run_handler(self, unit: Unit) -> list[Settlement]:
         if any(job.lost.is_set() for job in unit):
-            # Lost while it waited here: somebody else may be running it.
+            # A lease was lost before the handler started; another worker may have the job.
             return released(unit)
         consumer = self._consumers[unit[0].queue]
         self._events.started(unit)
@@ -138,7 +138,7 @@ class AsyncRunner:
 
 
 def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
-    """Run it in a thread of its own: those of the loop are few, and the application's."""
+    """Run `function` in a new thread, leaving the loop's small executor to the application."""
     loop = asyncio.get_running_loop()
     done: asyncio.Future[None] = loop.create_future()
 
@@ -148,7 +148,7 @@ def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
             function()
         except BaseException as raised:
             error = raised
-        with suppress(RuntimeError):  # the loop is closed: nobody waits
+        with suppress(RuntimeError):  # the loop is closed
             loop.call_soon_threadsafe(resolve, error)
 
     def resolve(error: BaseException | None) -> None:

@@ -1,4 +1,4 @@
-"""Acting when a time has come, also while all other threads wait for the database."""
+"""Client-side timeouts for the worker's database calls."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from .._db._socket_abort import Line
 from ._watchdog import Watchdog
 
 CALL_TIMEOUT = 15.0
-"""Seconds within which the database must answer a worker's call, whose statements take ms."""
+"""Seconds to wait for a response. The worker's statements normally take milliseconds."""
 
 
 class NoResponse(psycopg.OperationalError):
-    """The database has not answered for too long; the connection was given up."""
+    """The worker aborted a connection while waiting for the database to respond."""
 
 
 class Call:
-    """A connection in use, whose server must answer in time."""
+    """A database call in progress and its deadline."""
 
     __slots__ = ("_seconds", "_watchdog", "deadline", "line")
 
@@ -34,20 +34,20 @@ class Call:
         self.restart()
 
     def restart(self) -> None:
-        """The time runs, from now on."""
+        """Set the deadline to a full timeout from now."""
         self.deadline = time.monotonic() + self._seconds
         self._watchdog.wake_by(self.deadline)
 
     def pause(self) -> None:
-        """It runs no more: what is done now is not ours."""
+        """Suspend the timeout until `restart`."""
         self.deadline = math.inf
 
 
 class CallTimeout:
-    """Gives up connections on which no answer comes.
+    """Aborts connections whose calls receive no response in time.
 
-    TCP tells when a network or a machine is gone. It does not when what answers it is alive: a
-    proxy, or a pooler, that has lost its server. Nor does it end the wait for a lock.
+    TCP detects a failed network or host. It detects neither a live proxy or pooler that has lost
+    its server, nor a statement that is waiting for a lock.
     """
 
     def __init__(self, watchdog: Watchdog, seconds: float = CALL_TIMEOUT) -> None:
@@ -59,7 +59,7 @@ class CallTimeout:
 
     @contextmanager
     def guard(self, conn: AnyConnection, timeout: float = math.inf) -> Iterator[Call]:
-        """Around a call; Unanswered if it took too long."""
+        """Abort `conn` and raise NoResponse if the block's call exceeds the timeout."""
         seconds = min(self._seconds, timeout)
         with Line(conn) as line:
             call = Call(line, self._watchdog, seconds)
@@ -67,15 +67,15 @@ class CallTimeout:
                 self._calls.add(call)
             self._watchdog.wake_by(call.deadline)
             if self._watchdog.aborting:
-                # Maybe nobody looks any more.
+                # The watchdog thread may already have exited.
                 line.cut(at_once=True)
             try:
                 yield call
             except psycopg.OperationalError as error:
                 if line.is_cut and self._watchdog.aborting:
-                    raise NoResponse("the worker ends") from error
+                    raise NoResponse("the worker is stopping") from error
                 if line.is_cut:
-                    raise NoResponse(f"no answer within {seconds:g} s") from error
+                    raise NoResponse(f"no response within {seconds:g} s") from error
                 raise
             finally:
                 with self._lock:

@@ -1,4 +1,4 @@
-"""Handlers, and how a worker is to run them."""
+"""Handler types and per-queue options."""
 
 from __future__ import annotations
 
@@ -23,37 +23,44 @@ H = TypeVar("H", covariant=True)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Options:
     weight: float = 1
-    """Its share of the worker while several queues have work: 3 gets three times what 1 gets."""
+    """The queue's relative share of the worker while several queues have ready jobs."""
     limit: int | None = None
-    """How many of its handlers may run at once, within the worker's concurrency."""
+    """The maximum number of concurrent calls of this handler, within the worker's concurrency."""
     timeout: timedelta | None = None
-    """How long a handler may run. Then its job is retried, and a coroutine is cancelled.
+    """The time limit for one handler call, after which the job is retried.
 
-    A thread cannot be stopped: `job.lost` tells it, and it keeps its place until it returns.
+    A coroutine is cancelled. A thread cannot be interrupted: `job.lost` is set, and the handler
+    counts against the worker's concurrency until it returns.
     """
     dead_letter_on: tuple[type[BaseException], ...] = ()
-    """Exceptions that mean that the job will never succeed."""
+    """Exception types that dead-letter the job instead of retrying it."""
 
     def __post_init__(self) -> None:
         if not (0 < self.weight <= MAX_WEIGHT):
-            raise InvalidArgument(f"weight must be more than 0, and at most {MAX_WEIGHT:,}")
+            raise InvalidArgument(
+                f"weight must be greater than 0 and at most {MAX_WEIGHT:,}, not {self.weight}"
+            )
         if self.limit is not None and self.limit < 1:
-            raise InvalidArgument("limit must be at least 1")
+            raise InvalidArgument(f"limit must be at least 1, not {self.limit}")
         if self.timeout is not None:
             if not isinstance(self.timeout, timedelta):
                 raise TypeError(f"timeout must be timedelta, not {type(self.timeout).__name__}")
             if self.timeout <= timedelta(0):
-                raise InvalidArgument("timeout must be positive")
+                raise InvalidArgument(
+                    f"timeout must be positive, not {self.timeout.total_seconds():g} s"
+                )
         if not isinstance(self.dead_letter_on, tuple):
-            raise TypeError("dead_letter_on must be a tuple of exception types")
+            raise TypeError(
+                f"dead_letter_on must be a tuple, not {type(self.dead_letter_on).__name__}"
+            )
         for kind in self.dead_letter_on:
             if not (isinstance(kind, type) and issubclass(kind, BaseException)):
-                raise TypeError("dead_letter_on must be a tuple of exception types")
+                raise TypeError(f"dead_letter_on must contain exception types, not {kind!r}")
 
 
 @dataclass(frozen=True, slots=True)
 class Consumer(_Options, Generic[H]):
-    """A handler with options: it is called with one job."""
+    """A handler that receives one job per call, and its options."""
 
     handler: H
     size: ClassVar[int] = 1
@@ -62,57 +69,61 @@ class Consumer(_Options, Generic[H]):
 
 @dataclass(frozen=True, slots=True)
 class BatchConsumer(_Options, Generic[H]):
-    """A handler that is called with a `Batch`: one to `size` jobs that were ready together.
+    """A handler that receives a `Batch` of 1 to `size` ready jobs per call, and its options.
 
-    It answers None, and all are acked; or a list as long as the batch with the result of each job,
-    or an exception, which means for that job what it would mean if it was raised. If it raises,
-    that is so for all of them: one bad job can send the others to the dead.
+    The handler returns None to ack every job, or a list with one element per job. An element is the
+    job's result, or an exception that is treated as if it had been raised for that job. An
+    exception that the handler raises applies to the whole batch, so one bad job can cause the
+    others to be dead-lettered.
     """
 
     handler: H
     _: KW_ONLY
     size: int = 100
-    """How many jobs at most; it counts as one handler of the worker's concurrency."""
+    """The maximum batch size. A batch counts as one call against the worker's concurrency."""
     by_group: bool = False
-    """Each batch is a run of one group's jobs, in their order, as from `claim_group`."""
+    """If true, each batch holds consecutive jobs of one group, as returned by `claim_group`."""
 
     def __post_init__(self) -> None:
         _Options.__post_init__(self)
         if self.size < 1:
-            raise InvalidArgument("size must be at least 1")
+            raise InvalidArgument(f"size must be at least 1, not {self.size}")
 
 
 Handlers: TypeAlias = Mapping[str, Handler | Consumer[Handler] | BatchConsumer[BatchHandler]]
-"""What a worker takes: each queue's handler."""
+"""The handlers of a `Worker`, by queue name."""
 AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
 AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
 AsyncHandlers: TypeAlias = Mapping[
     str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
 ]
-"""What an AsyncWorker takes: each queue's handler."""
+"""The handlers of an `AsyncWorker`, by queue name."""
 AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
 
 
 def consumers(handlers: Mapping[str, object]) -> dict[str, AnyConsumer]:
-    """Each queue's consumer; a bare handler is one without options."""
+    """Return each queue's consumer, giving bare handlers the default options."""
     found: dict[str, AnyConsumer] = {
         queue: one if isinstance(one, Consumer | BatchConsumer) else Consumer(one)
         for queue, one in handlers.items()
     }
     for queue, consumer in found.items():
         if not callable(consumer.handler):
-            raise TypeError(f"the handler of {queue} must be a function")
+            raise TypeError(
+                f"the handler for queue {queue} must be callable,"
+                f" not {type(consumer.handler).__name__}"
+            )
     return found
 
 
 def is_coroutine_function(handler: object) -> bool:
-    """Whether it is to be awaited; an object may have a __call__ that is."""
+    """Return whether `handler` or its `__call__` method is a coroutine function."""
     call = getattr(type(handler), "__call__", None)  # noqa: B004
     return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(call)
 
 
 def reject_coroutines(consumers: Mapping[str, AnyConsumer]) -> None:
-    """Threads cannot run them: what they answer would be awaited by nobody."""
+    """Raise TypeError for a coroutine handler, which a thread would never await."""
     for queue, consumer in consumers.items():
         if is_coroutine_function(consumer.handler):
-            raise TypeError(f"the handler of {queue} must be an ordinary function")
+            raise TypeError(f"the handler for queue {queue} is async and requires an AsyncWorker")

@@ -1,4 +1,4 @@
-"""Settling and claiming, whatever the database answers to it."""
+"""Recovers from database errors while settling and claiming."""
 
 from __future__ import annotations
 
@@ -19,39 +19,39 @@ from ._schedules import Schedule
 from ._settlements import Settlement
 
 MAX_REJECTIONS = 3
-"""After so many a claim is left to its lease: its end cannot be written."""
+"""The number of times a settlement may fail before its lease is left to expire."""
 ISOLATED_TIMEOUT = 2.0
-"""Seconds for the call of a single end, when one of many has kept the others waiting."""
+"""Seconds to wait for each settlement when a blocked batch is resent one by one."""
 
-# A server that will not write now may do so soon: it is a standby about to be promoted.
+# A read-only server may be a standby that is about to be promoted.
 UNAVAILABLE = (*UNREACHABLE, psycopg.errors.ReadOnlySqlTransaction)
-# It has answered, though psycopg counts these among them: one call of many is at fault.
+# These are OperationalErrors too, but they concern one statement and not the connection.
 BLOCKED = (psycopg.errors.QueryCanceled, psycopg.errors.LockNotAvailable)
 
 
 class ClaimOwner(Protocol):
-    """Who holds the claims."""
+    """The callbacks through which `DbRetry` reports to the dispatcher."""
 
     @property
     def aborting(self) -> bool:
-        """Whether to try nothing any more."""
+        """Whether the worker is stopping immediately, so that nothing should be retried."""
         ...
 
     def claimed(self, request: ClaimRequest, sent_at: float) -> None:
-        """Jobs have come."""
+        """Called when a claim request has completed, with or without jobs."""
 
     def settled(self, settlements: Sequence[Settlement]) -> None:
-        """Answers have come."""
+        """Called with the settlements that have received a response."""
 
     def resend_later(self, settlements: Sequence[Settlement]) -> None:
-        """They are to be sent again."""
+        """Called with the settlements that must be sent again."""
 
     def give_up(self, settlement: Settlement) -> None:
-        """It cannot be carried out."""
+        """Called with a settlement that has been rejected `MAX_REJECTIONS` times."""
 
 
 class DbRetry:
-    """Sends what the dispatcher wants; what fails comes back later, and stops nothing else."""
+    """Sends the dispatcher's calls, backs off during outages and isolates calls that fail."""
 
     def __init__(
         self, round_trip: RoundTrip, leases: Leases, outage: Outage, owner: ClaimOwner
@@ -61,16 +61,16 @@ class DbRetry:
         self._outage = outage
         self._owner = owner
         self.resume_at = 0.0
-        """Until then the database is left alone."""
+        """The monotonic time at which the current backoff ends."""
 
     def send(self, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest]) -> None:
-        """Settle and claim."""
+        """Send settlements and claim requests, and report the results to the owner."""
         if not settlements and not requests:
             return
         try:
             self._send(settlements, requests)
         except BaseException:
-            # Ctrl-C, most likely: what was not answered is to be told before the end.
+            # Usually KeyboardInterrupt. Keep the settlements so that shutdown can send them.
             pending = [one for one in settlements if one.response is None]
             for settlement in pending:
                 settlement.in_doubt = True
@@ -78,9 +78,9 @@ class DbRetry:
             raise
 
     def check(self, queues: Sequence[str], schedules: Sequence[Schedule]) -> bool:
-        """Whether the database answers, and has the schedules now.
+        """Check the schema and declare the schedules. Return False if the server is unavailable.
 
-        VersionMismatch or QueueNotFound if it lacks something.
+        Raises VersionMismatch for an incompatible schema and QueueNotFound for a missing queue.
         """
         try:
             self._round_trip.check(queues)
@@ -89,7 +89,7 @@ class DbRetry:
             self._back_off(error)
             return False
         for name in changed:
-            log.info("schedule %s: as declared from now on", name)
+            log.info("schedule %s: created or updated", name)
         self._outage.recovered("worker")
         return True
 
@@ -117,7 +117,7 @@ class DbRetry:
             self._owner.resend_later(settlements)
             return
         if isinstance(error, NoResponse) and self._is_responsive():
-            error = TimeoutError("no answer, though others get theirs: who holds a lock?")
+            error = TimeoutError("the server is up but the call timed out, probably on a lock")
             unavailable, timeout = False, ISOLATED_TIMEOUT
         if unavailable:
             self._back_off(error)
@@ -132,11 +132,11 @@ class DbRetry:
     def _send_separately(
         self, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest], timeout: float
     ) -> None:
-        """One of them is at fault: the others must not suffer for it."""
+        """Resend the calls of a failed batch separately, so that only the faulty one fails."""
         if settlements and requests:
             self._send(settlements, [], timeout)
         else:
-            # They wait for each other now, so that their leases are to be renewed meanwhile.
+            # Each settlement now waits for those before it, so keep renewing its lease.
             self._leases.resume_renewal([one.job for one in settlements])
             for settlement in settlements:
                 if all(self._leases.suspend_renewal([settlement.job])):
@@ -167,7 +167,7 @@ class DbRetry:
     def _handle_rejection(
         self, error: Exception, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest]
     ) -> None:
-        """The one call that was made can't be carried out."""
+        """Handle the failure of a single settlement or claim request."""
         for request in requests:
             request.poller.failed()
             if not request.poller.failure_logged:
@@ -175,9 +175,10 @@ class DbRetry:
                 log.error("queue %s: cannot claim: %s", request.poller.name, one_line(error))
         for settlement in settlements:
             if settlement.verb == "ack" and settlement.result is not None:
-                # The work is done, and that is what counts. It may have been changed meanwhile.
+                # The result may be the cause: the handler can mutate it after validation. The work
+                # is done, so ack the job without it.
                 reason = one_line(error)
-                log_job(logging.WARNING, settlement.job, ": its result is not kept: %s", reason)
+                log_job(logging.WARNING, settlement.job, "result dropped: %s", reason)
                 settlement.result = None
                 self._owner.resend_later([settlement])
                 continue
@@ -187,8 +188,5 @@ class DbRetry:
                 continue
             self._owner.give_up(settlement)
             log_job(
-                logging.ERROR,
-                settlement.job,
-                ": cannot %s it: %s",
-                *(settlement.verb, one_line(error)),
+                logging.ERROR, settlement.job, "cannot %s: %s", settlement.verb, one_line(error)
             )

@@ -1,4 +1,4 @@
-"""Decorators of handlers: for functions and coroutine functions, for jobs and batches."""
+"""Support for decorators that wrap any handler: sync or async, single job or batch."""
 
 from __future__ import annotations
 
@@ -11,19 +11,18 @@ from ..models import Job
 from ._consumers import is_coroutine_function
 
 Work: TypeAlias = Job | Sequence[Job]
-"""What a handler is called with: a job, or a batch of one queue's jobs."""
+"""A handler's argument: one job, or a batch of jobs from one queue."""
 ContextFactory: TypeAlias = Callable[[Work], AbstractContextManager[Callable[[object], None]]]
-"""Makes the context to run a handler in; it is told what the handler answers."""
+"""Creates the context for a handler call. The context yields a callback for the return value."""
 
 HandlerT = TypeVar("HandlerT", bound=Callable[..., Any])
 
 
 def wrap_handler(handler: HandlerT, make_context: ContextFactory) -> HandlerT:
-    """The handler, run in a context; of the same kind as it was."""
+    """Wrap each call of `handler` in a context. The wrapper is async if `handler` is."""
     if not callable(handler):
         raise TypeError(
-            f"decorate the handler itself, a function or coroutine function,"
-            f" not {type(handler).__name__}"
+            f"handler must be a function or coroutine function, not {type(handler).__name__}"
         )
     call = cast("Callable[[Work], Any]", handler)
     if is_coroutine_function(handler):
@@ -48,5 +47,5 @@ def wrap_handler(handler: HandlerT, make_context: ContextFactory) -> HandlerT:
 
 
 def jobs_of(work: Work) -> Sequence[Job]:
-    """The jobs that one call of a handler is for."""
+    """Return a handler's argument as a sequence of jobs."""
     return [work] if isinstance(work, Job) else work

@@ -1,4 +1,4 @@
-"""The loop of a worker: what to settle, how much to claim, when to sleep."""
+"""The worker's main loop, which decides what to settle, how much to claim and when to sleep."""
 
 from __future__ import annotations
 
@@ -32,10 +32,11 @@ from ._wakeup import Bell
 from ._watchdog import Watchdog
 
 CLOSE_TIMEOUT = 5.0
+"""Seconds to wait for each component's threads during a graceful shutdown."""
 
 
 class Dispatcher:
-    """One run of a worker: owns its claims, and the conversation with the database."""
+    """Tracks the claims and drives the components for one call of a worker's `run`."""
 
     def __init__(
         self,
@@ -61,13 +62,13 @@ class Dispatcher:
         self._concurrency = concurrency
         self._prefetch = prefetch
         self._drain_timeout = drain_timeout
-        # Guards what other threads touch.
+        # Guards the state shared with the handler, lease, listener and watchdog threads.
         self._lock = threading.RLock()
         self._bell = Bell()
         self._stopping = self._aborting = self._draining = False
         self._finished: deque[Settlement] = deque()
         self._held: dict[tuple[int, int], Unit] = {}
-        # Claims that were ended because their handler's time was over, and it still runs.
+        # Claims that were settled after a handler timeout and whose handlers are still running.
         self._timed_out: set[tuple[int, int]] = set()
         self._make_batch = make_batch
         self._pollers = {
@@ -88,7 +89,7 @@ class Dispatcher:
     # Called from other threads
 
     def stop(self, now: bool) -> None:
-        """Let `run` end; `now` without waiting for the handlers. Signal handlers call this."""
+        """Make `run` return; with `now`, without waiting. This must be safe in signal handlers."""
         self._stopping = True
         if now:
             self._aborting = True
@@ -96,13 +97,13 @@ class Dispatcher:
         self._bell.ring()
 
     def started(self, unit: Unit) -> None:
-        """A handler is about to be called."""
+        """Start the handler's timeout, if it has one."""
         timeout = self._pollers[unit[0].queue].consumer.timeout
         if timeout is not None:
             self._leases.set_handler_deadline(unit, time.monotonic() + timeout.total_seconds())
 
     def finished(self, units: Sequence[Unit], settlements: Sequence[Settlement]) -> None:
-        """Handlers have ended."""
+        """Queue the settlements of finished handlers, except those that had timed out."""
         for settlement in settlements:
             if settlement.result is not None:
                 self._settler.drop_invalid_result(settlement)
@@ -117,27 +118,28 @@ class Dispatcher:
             self._enqueue_settlements(settlements)
 
     def timed_out(self, job: HeldJob) -> None:
-        """A handler's time is over: end its job without it."""
+        """Settle a job whose handler has exceeded its timeout."""
         with self._lock:
             if job.key not in self._held or any(one.job is job for one in self._finished):
                 return
-            # First, because what is finished is held no more.
+            # Abandon it first: once the settlement is queued, the loop removes it from _held.
             self.abandon(job)
             self._timed_out.add(job.key)
             self._enqueue_settlements([from_timeout(self._pollers[job.queue].consumer, job)])
         if job._transaction.line is not None:
-            # It holds the job's row, which would hold up its end, and all that is sent with it.
+            # The handler's transaction locks the job's row, which would block this settlement and
+            # the others in its batch.
             job._transaction.line.cut()
 
     def lost(self, job: HeldJob) -> None:
-        """A lease was lost while its handler ran."""
+        """Count, log and abandon a job whose lease renewal was rejected."""
         with self._lock:
             self._counts["lost"] += 1
-        log_job(logging.WARNING, job, ": the lease was lost while it ran")
+        log_job(logging.WARNING, job, "lease lost while the handler was running")
         self.abandon(job)
 
     def abandon(self, job: HeldJob) -> None:
-        """What the handler still does for the job is in vain."""
+        """Set `job.lost`, and cancel the handler once all of its jobs are lost."""
         job.lost.set()
         unit = self._held.get(job.key)
         if unit is not None and all(one.lost.is_set() for one in unit):
@@ -145,7 +147,7 @@ class Dispatcher:
 
     def _enqueue_settlements(self, settlements: Sequence[Settlement]) -> None:
         with self._lock:
-            already_woken = bool(self._finished)  # and the loop takes all it finds
+            already_woken = bool(self._finished)  # the loop always takes the whole deque
             self._finished.extend(settlements)
             if not already_woken:
                 self._bell.ring()
@@ -159,14 +161,14 @@ class Dispatcher:
     # The loop
 
     def run(self, until_idle: bool) -> None:
-        """Work until stopped, or until no job is ready."""
+        """Process jobs until stopped or, with `until_idle`, until no job is ready."""
         try:
             self._prepare(until_idle)
             self._work(until_idle)
             self._drain()
         except Exception as error:
-            # Whoever waits for it may do so much later.
-            log.error("the worker ends: %s", one_line(error))
+            # Log it now: the caller may not collect the exception until much later.
+            log.error("worker stopped by an error: %s", one_line(error))
             raise
         finally:
             try:
@@ -183,9 +185,9 @@ class Dispatcher:
             self._counts["left"] += self._release_rest()
 
     def _prepare(self, until_idle: bool) -> None:
-        """Check the schema, declare the schedules; wait for a database that cannot be reached.
+        """Check the schema and declare the schedules, waiting until the database is available.
 
-        A queue that isn't there may be made yet; but who wants to see it empty is told.
+        A missing queue is an error only with `until_idle`. Otherwise it may still be created.
         """
         while not self._stopping:
             if self._db.check(list(self._pollers) if until_idle else [], self._schedules):
@@ -195,10 +197,10 @@ class Dispatcher:
     def _work(self, until_idle: bool) -> None:
         while not self._stopping:
             settlements = self._take_finished()
-            # Only a look with empty hands can tell that all is done.
+            # A poll proves that the queues are idle only if no handler is running.
             may_finish = until_idle and not self._running
             if until_idle and settlements:
-                # Their handlers may have made jobs, for any queue.
+                # The finished handlers may have enqueued jobs in any queue.
                 with self._lock:
                     for poller in self._pollers.values():
                         poller.poll_now()
@@ -213,7 +215,7 @@ class Dispatcher:
             self._sleep()
 
     def _drain(self) -> None:
-        """Settle what runs, for as long as is allowed."""
+        """Release unstarted jobs, and settle running ones until the drain timeout."""
         self._draining = True
         for unit in self._runner.take_pending():
             self.finished([unit], released(unit))
@@ -224,13 +226,13 @@ class Dispatcher:
 
     @property
     def _has_claims(self) -> bool:
-        """Whether anything runs, or has an end that could still count."""
+        """Whether a handler is running, or a job with a valid lease has yet to be settled."""
         return bool(self._held) or any(not one.job.lost.is_set() for one in self._finished)
 
     def _release_rest(self) -> int:
-        """Give back what is not finished, at no cost: the answers of its handlers are too late.
+        """Release unfinished jobs, and return the number of claims that could not be settled.
 
-        The answer is how many are left to their leases.
+        The jobs keep their attempt, and any later results of their handlers are ignored.
         """
         settlements = self._take_finished()
         for unit in self._runner.take_pending():
@@ -244,10 +246,10 @@ class Dispatcher:
         held = self._settler.begin(settlements)
         if held:
             self._db.send(held, [])
-        # A handler may end just now; its claim was released all the same.
+        # Do not count _finished: a handler may add to it after its job was released.
         left = [one for one in held if one.response is None]
         if left:
-            log.warning("claims left to their leases, not settled: %d", len(left))
+            log.warning("unsettled claims left until their leases expire: %d", len(left))
         return len(left)
 
     def _close(self) -> None:
@@ -258,10 +260,10 @@ class Dispatcher:
         self._leases.close(timeout)
         self._watchdog.close(timeout)
 
-    # What to do next
+    # Scheduling
 
     def _sleep(self, until: float = math.inf) -> None:
-        """Until something is to be done, or that time."""
+        """Sleep until there is work to do, or until the monotonic time `until`."""
         while not self._aborting and (self._draining or not self._stopping):
             with self._lock:
                 pause = min(self._next_action_at(), until) - time.monotonic()
@@ -281,12 +283,12 @@ class Dispatcher:
 
     @property
     def _free_slots(self) -> int:
-        """For how many more handlers to claim: more than may run, if they end before we're back."""
+        """The number of handler calls to claim jobs for, including prefetch."""
         return self._concurrency + min(self._prefetch, self._estimator.ahead) - self._running
 
     @property
     def _running(self) -> int:
-        """How many handlers run, or wait for a place."""
+        """The number of handler calls that are running or waiting to start."""
         return sum(poller.running for poller in self._pollers.values())
 
     def _take_finished(self) -> list[Settlement]:
@@ -296,11 +298,15 @@ class Dispatcher:
             for settlement in finished:
                 self._held.pop(settlement.job.key, None)
             self._estimator.measure()
-        # What is lost has been counted when that was learnt.
+        # This omits the claims that lost() has already counted.
         return self._settler.begin(finished)
 
     def _plan(self, may_finish: bool, settling: bool) -> list[ClaimRequest]:
-        """Share what is free among the queues that are due, or that ride along with an ack."""
+        """Divide the free slots among the queues to poll.
+
+        A queue is polled when it is due. A non-empty queue is also polled along with settlements,
+        which need a round trip anyway.
+        """
         now, free = time.monotonic(), self._free_slots
         if free <= 0:
             return []
@@ -319,28 +325,28 @@ class Dispatcher:
                 request.poller.begin_poll()
         return requests
 
-    # What the trader tells
+    # Callbacks of DbRetry
 
     @property
     def aborting(self) -> bool:
-        """Whether to try nothing any more."""
+        """Whether `stop(now=True)` has been called."""
         return self._aborting
 
     def resend_later(self, settlements: Sequence[Settlement]) -> None:
-        """They are to be sent again."""
+        """Queue the settlements again, and renew their leases until they are sent."""
         self._leases.resume_renewal(one.job for one in settlements)
         self._enqueue_settlements(settlements)
 
     def give_up(self, settlement: Settlement) -> None:
-        """It cannot be carried out, and is left to its lease."""
+        """Count the claim as lost and let its lease expire."""
         self._leases.drop([settlement.job])
         with self._lock:
             self._counts["lost"] += 1
 
     def claimed(self, request: ClaimRequest, sent_at: float) -> None:
-        """Jobs have come, or none."""
+        """Record the result of a poll and submit its jobs to the runner."""
         if request.poller.failure_logged:
-            log.info("queue %s: can be claimed from", request.poller.name)
+            log.info("queue %s: claiming resumed", request.poller.name)
         consumer, jobs = request.poller.consumer, request.jobs
         with self._lock:
             request.poller.end_poll(len(jobs), request.more, request.with_due_time, request.due_in)
@@ -360,16 +366,16 @@ class Dispatcher:
             self._held.update((job.key, unit) for unit in units for job in unit)
             request.poller.running += len(units)
         if consumer.timeout is None:
-            # First, because the leases' thread may wake and stand in the way of the handlers'.
+            # Submit first: adding leases may wake the lease thread, which would delay handlers.
             self._runner.submit(units)
             self._leases.add(jobs, sent_at)
         else:
-            # Here `begins` must find the leases.
+            # started() stores the handler's deadline in the leases, so they must exist first.
             self._leases.add(jobs, sent_at)
             self._runner.submit(units)
 
     def settled(self, settlements: Sequence[Settlement]) -> None:
-        """Answers have come."""
+        """Count and log the outcomes of settlements that have received a response."""
         completed, resend = self._settler.complete(settlements)
         self.resend_later(resend)
         outcomes = Counter(map(outcome, completed))

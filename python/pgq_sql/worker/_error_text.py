@@ -1,4 +1,4 @@
-"""How a handler's run ends: what it may raise, and what that means for its job."""
+"""Formats a handler's exception as text that PostgreSQL can store."""
 
 from __future__ import annotations
 
@@ -6,25 +6,25 @@ import traceback
 from collections.abc import Iterable
 
 ERROR_LIMIT = 4000
-"""Characters of error text that are kept with a job."""
+"""The maximum length of the error text stored with a job, in characters."""
 NAME_LIMIT = 300
 MESSAGE_LIMIT = 1000
 FRAMES = 6
 
 
 def error_text(error: BaseException) -> str:
-    """What to keep of an exception: type, message, cause, last frames."""
+    """Return the exception's type, message, cause and innermost frames. Never raises."""
     lines: list[str] = []
     for part in (_headlines, _cause, _frames):
         try:
             lines += part(error)
         except BaseException:
-            lines.append("(more cannot be read)")
+            lines.append("(details unavailable)")
     return _storable(lines)
 
 
 def reason_text(error: BaseException) -> str:
-    """What to keep of a wish: the reason it gives, and the cause it was raised from."""
+    """Return the reason given in a `Retry` or `DeadLetter`, and its cause."""
     return _storable([_message(error), *_cause(error)])
 
 
@@ -39,13 +39,13 @@ def _cause(error: BaseException) -> list[str]:
 def _frames(error: BaseException) -> list[str]:
     if error.__traceback__ is None:
         return []
-    # The first frame is that of whoever called the handler.
+    # Skip the first frame, which is the worker's call of the handler.
     frames = traceback.extract_tb(error.__traceback__.tb_next, limit=-FRAMES)
     return [line.rstrip() for line in frames.format()]
 
 
 def _storable(lines: Iterable[str]) -> str:
-    # PostgreSQL stores neither NUL nor lone surrogates, and the text is not ours to refuse.
+    # Escape NUL and lone surrogates, which PostgreSQL would reject.
     text = "\n".join(lines)[:ERROR_LIMIT].replace("\0", "\\0")
     return text.encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
 
@@ -62,10 +62,11 @@ def _message(error: BaseException) -> str:
     try:
         return str(error)[:MESSAGE_LIMIT]
     except BaseException:
-        return "(its text cannot be had)"
+        return "(message unavailable)"
 
 
 def type_name(error: BaseException) -> str:
+    """Return the name of the exception's class. Never raises."""
     try:
         return str(type(error).__qualname__)[:NAME_LIMIT]
     except BaseException:

@@ -1,4 +1,4 @@
-"""What a handler is given: a job, or a batch of them, in the hands of a worker."""
+"""The jobs and batches that handlers receive."""
 
 from __future__ import annotations
 
@@ -23,12 +23,13 @@ from ._transaction import (
 
 
 class Lost:
-    """As `threading.Event`, which costs more to make than all else of a job: few are waited for."""
+    """The type of `job.lost`: a flag with the `is_set`, `set` and `wait` of `threading.Event`."""
 
     __slots__ = ("_event", "_set")
 
     def __init__(self) -> None:
         self._set = False
+        # Created on demand: an Event costs more than the rest of a job, and few handlers wait.
         self._event: threading.Event | None = None
 
     def __bool__(self) -> bool:
@@ -38,20 +39,20 @@ class Lost:
         return f"<lost: {self._set}>"
 
     def is_set(self) -> bool:
-        """Whether it is."""
+        """Return whether the flag is set."""
         return self._set
 
     def set(self) -> None:
-        """Wake all who wait."""
+        """Set the flag and wake all waiting threads."""
         self._set = True
         if self._event is not None:
             self._event.set()
 
     def wait(self, timeout: float | None = None) -> bool:
-        """Until it is set, or so many seconds; answers whether it is."""
+        """Wait up to `timeout` seconds for the flag, and return whether it is set."""
         with _event_lock:
             event = self._event = self._event or threading.Event()
-        # Looked at only now, so that a set() which has not seen the event is seen here.
+        # Read the flag after creating the event, in case a concurrent set() missed the event.
         return self._set or event.wait(timeout)
 
 
@@ -60,33 +61,34 @@ _event_lock = threading.Lock()
 
 @dataclass(frozen=True, slots=True)
 class HeldJob(Job):
-    """A job in the hands of a worker."""
+    """A job that a worker has claimed."""
 
     lost: Lost = field(default_factory=Lost, compare=False, repr=False)
-    """Set when the lease is lost or the handler's time is over: what it answers counts no more."""
+    """Set when the lease is lost or the handler times out. The handler should then stop."""
     _transaction: TransactionState = field(
         default_factory=TransactionState, compare=False, repr=False
     )
 
     @property
     def key(self) -> tuple[int, int]:
-        """The claim: the same job may be claimed again while an old handler still runs."""
+        """Identifies the claim. A job can be claimed again while an earlier handler still runs."""
         return self.job_id, self.token
 
 
 @dataclass(frozen=True, slots=True)
 class RunningJob(HeldJob):
-    """A job in the hands of a handler that runs in a thread."""
+    """A claimed job, as passed to a synchronous handler."""
 
     _context: WorkerContext[Client] | None = field(default=None, compare=False, repr=False)
 
     @contextmanager
     def transaction(self) -> Iterator[Connection]:
-        """A transaction in which what the block does commits together with the job's ack, or not.
+        """Open a transaction that commits the block's statements together with the job's ack.
 
-        It begins with `require_lease`, so that no other run can commit too: LeaseLost or
-        JobNotFound. An exception of the block rolls it back, and the job is retried unless the
-        handler catches it. What the handler does or raises after it cannot undo the ack.
+        It starts with `require_lease`, so only one attempt of the job can commit; other attempts
+        get LeaseLost or JobNotFound. An exception in the block rolls the transaction back, and the
+        job is retried unless the handler catches the exception. Once the block has committed,
+        nothing that the handler does or raises undoes the ack.
         """
         client, call_timeout = require_context(self._context)
         with (
@@ -102,36 +104,37 @@ class RunningJob(HeldJob):
             require_acked([self], [client.ack(self.job_id, self.token, conn=conn)])
 
     def ack(self, *, conn: Joinable) -> None:
-        """Ack in a transaction of the caller's: LeaseLost if the claim is not held any more.
+        """Ack the job in the caller's transaction. Raises LeaseLost if the claim has ended.
 
-        It commits with what else is done there, also through SQLAlchemy or Django. Make it the
-        last thing; then commit and return, or roll back and raise.
+        The ack commits with the rest of the transaction, which may belong to SQLAlchemy or Django.
+        Make it the last statement. Then either commit and return, or roll back and raise.
         """
         client, _ = require_context(self._context)
         require_acked([self], [client.ack(self.job_id, self.token, conn=conn)])
         self._transaction.committing = True
 
     def child_results(self) -> list[Child]:
-        """How the job's children have ended, in the order of their ids.
+        """Return the outcomes of the job's finished children, in id order.
 
-        That is all of them if `children` says how many they are; if it is None, the job has none or
-        is still to wait for them. Inside of `transaction` it is read there.
+        The list is complete if `children` is a number. If `children` is None, the job has no
+        children or has yet to wait for them. Inside a `transaction` block, the query runs in that
+        transaction.
         """
         client, _ = require_context(self._context)
         return client.child_results(self.job_id, conn=self._transaction.conn)
 
 
 class Batch(tuple[RunningJob, ...]):
-    """Jobs of one queue in the hands of a batch handler that runs in a thread."""
+    """Claimed jobs of one queue, as passed to a synchronous batch handler."""
 
     __slots__ = ()
 
     @contextmanager
     def transaction(self) -> Iterator[Connection]:
-        """A transaction in which what the block does commits together with all acks, or not.
+        """Open a transaction that commits the block's statements together with every job's ack.
 
-        If one lease is lost, LeaseLost rolls all back. An exception of the block does so too, and
-        the jobs are retried unless the handler catches it.
+        If any lease is lost, it rolls back and raises LeaseLost. An exception in the block also
+        rolls it back, and the jobs are retried unless the handler catches the exception.
         """
         client, call_timeout = require_context(self[0]._context)
         with (
@@ -143,13 +146,13 @@ class Batch(tuple[RunningJob, ...]):
             with handler_block(call, conn):
                 yield conn
             after_commit.enter_context(committing([job._transaction for job in self]))
-            # Its row locks fence off every other run, as require_lease does for a single job.
+            # The row locks of ack_many exclude other attempts, as require_lease does for one job.
             rows = client.ack_many(*ids_and_tokens(self), conn=conn)
             require_acked(self, [row.outcome for row in rows])
 
 
 def ids_and_tokens(jobs: Iterable[HeldJob]) -> tuple[list[int], list[int]]:
-    """Their ids and tokens."""
+    """Return the jobs' ids and tokens as parallel lists."""
     ids, tokens = [], []
     for job in jobs:
         ids.append(job.job_id)

@@ -1,4 +1,4 @@
-"""Keeping leases alive while handlers run, and noticing that time is over."""
+"""Renews leases and detects expired leases and handler timeouts."""
 
 from __future__ import annotations
 
@@ -18,23 +18,22 @@ from ._reconnect import Outage
 from ._watchdog import Watchdog
 
 RENEW_AFTER = 1 / 3
-"""Of a lease that may pass before it is renewed: two tries may fail."""
+"""The fraction of a lease after which it is renewed. It leaves time for two failed attempts."""
 BISECT_TIMEOUT = 1 / 30
-"""Of a lease to wait for the renewal of a few, when one of many has kept the others waiting."""
+"""The fraction of a lease to wait for each call while bisecting a blocked renewal."""
 
 
 @dataclass(slots=True)
 class Lease:
-    """A claim, on this process's monotonic clock."""
+    """A claim's lease, measured on this process's monotonic clock."""
 
     job: HeldJob
     length: float
     starts_at: float
     settling: bool = False
     finished: bool = False
-    """Its handler has ended: what becomes of the claim is the settlement's to learn."""
+    """The handler has finished, so the settlement's response decides the outcome."""
     handler_deadline: float = math.inf
-    """When the handler's time is over."""
 
     @property
     def expires_at(self) -> float:
@@ -42,31 +41,31 @@ class Lease:
 
     @property
     def renew_at(self) -> float:
-        """When to renew it; while it's being settled, never."""
+        """The time of the next renewal, or infinity while the job is being settled."""
         if self.settling or self.job._transaction.committing:
-            # Its row is locked by the transaction that acks it.
+            # The settling transaction has locked the job's row.
             return math.inf
         return self.starts_at + self.length * RENEW_AFTER
 
 
 class LeaseEvents(Protocol):
-    """Who holds the claims; told in a thread of the leases or of the watch."""
+    """The callbacks of `Leases`. They run in the lease thread or the watchdog thread."""
 
     def lost(self, job: HeldJob) -> None:
-        """The lease was lost while the handler ran."""
+        """Called when the database rejects the renewal for a running handler."""
 
     def abandon(self, job: HeldJob) -> None:
-        """By this clock the lease has run out."""
+        """Called when the lease has expired according to the local clock."""
 
     def timed_out(self, job: HeldJob) -> None:
-        """The handler's time is over."""
+        """Called when the handler has exceeded its timeout."""
 
 
 class Leases:
-    """Renews all leases together in a thread of its own, and tells what is lost.
+    """Renews leases in batches in a dedicated thread, and reports those that are lost.
 
-    A lease begins when its claim was sent: the database gave it later, so on this clock it
-    never seems longer than it is.
+    A lease is timed from the moment its claim was sent. The database granted it later, so the local
+    expiry is never later than the real one.
     """
 
     def __init__(
@@ -91,7 +90,7 @@ class Leases:
         self._thread.start()
 
     def add(self, jobs: Iterable[HeldJob], sent_at: float) -> None:
-        """Keep the leases of these claims."""
+        """Start renewing the leases of jobs whose claim was sent at `sent_at`."""
         first = math.inf
         with self._changed:
             for job in jobs:
@@ -104,7 +103,7 @@ class Leases:
         self._watchdog.wake_by(first)
 
     def set_handler_deadline(self, jobs: Iterable[HeldJob], until: float) -> None:
-        """The handler of these may run so long."""
+        """Report a timeout for these jobs if their handler is still running at `until`."""
         with self._changed:
             for job in jobs:
                 if (lease := self._leases.get(job.key)) is not None:
@@ -112,14 +111,14 @@ class Leases:
         self._watchdog.wake_by(until)
 
     def suspend_renewal(self, jobs: Iterable[HeldJob]) -> list[bool]:
-        """Leave claims alone while their ends are in flight; False for those lost already.
+        """Stop renewing jobs that are being settled, and return whether each is still held.
 
-        A renewal that crossed with it could only wait for its row lock, and learn nothing.
+        A concurrent renewal would only wait for the settlement's row lock.
         """
         return self._set_settling(jobs, True)
 
     def resume_renewal(self, jobs: Iterable[HeldJob]) -> None:
-        """Their ends did not get through: keep them until they do."""
+        """Renew these leases again until their settlements are resent."""
         self._set_settling(jobs, False)
         with self._changed:
             self._changed.notify()
@@ -135,13 +134,13 @@ class Leases:
         return held
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
-        """The claims have ended."""
+        """Stop tracking these leases."""
         with self._changed:
             for job in jobs:
                 self._leases.pop(job.key, None)
 
     def close(self, timeout: float) -> None:
-        """Renew no more."""
+        """Stop the thread, waiting up to `timeout` seconds for it."""
         with self._changed:
             self._closed = True
             self._changed.notify()
@@ -173,10 +172,10 @@ class Leases:
             self._apply_extensions(jobs, extensions, sent_at)
 
     def _renew_by_halves(self, jobs: Sequence[HeldJob]) -> None:
-        """Somebody holds the row of one of them: renew the others, half by half."""
+        """Bisect a renewal that timed out, so that one locked row does not block the others."""
         timeout = self._shortest(jobs) * BISECT_TIMEOUT
         with self._client._borrow() as conn, self._call_timeout.guard(conn, timeout):
-            conn.execute("select")
+            conn.execute("select")  # raises if the cause is an outage and not a lock
         if len(jobs) > 1:
             middle = len(jobs) // 2
             self._renew(jobs[:middle], timeout)
@@ -188,7 +187,7 @@ class Leases:
         return min((one.length for one in leases if one), default=math.inf)
 
     def _wait_for_due(self, pause: float) -> list[HeldJob]:
-        """The jobs to renew now; none: closed."""
+        """Wait for renewals to become due and return their jobs, or an empty list once closed."""
         not_before = time.monotonic() + pause
         with self._changed:
             while not self._closed:
@@ -196,7 +195,7 @@ class Leases:
                 first = min((lease.renew_at for lease in self._leases.values()), default=math.inf)
                 self._wakes_at = max(first, not_before)
                 if self._wakes_at <= now:
-                    # Those that are nearly due come along.
+                    # Include leases that are nearly due, to save round trips.
                     return [
                         lease.job
                         for lease in self._leases.values()
@@ -206,12 +205,12 @@ class Leases:
         return []
 
     def _check_deadlines(self, now: float) -> float:
-        """Tell whose lease or handler has run out of time; the answer is when the next one will."""
+        """Report expired leases and handler timeouts, and return the next deadline."""
         upcoming = math.inf
         expired: list[tuple[Callable[[HeldJob], None], HeldJob]] = []
         with self._changed:
             for lease in self._leases.values():
-                # The database may still think otherwise, so the answer of the ack is what counts.
+                # Keep an expired lease in the table: the database may still accept its ack.
                 if lease.job.lost.is_set():
                     continue
                 if lease.expires_at <= now:
@@ -236,7 +235,7 @@ class Leases:
                     continue
                 if extension.lease_until is None:
                     if lease.finished or job._transaction.committing:
-                        # Maybe the settlement was carried out and only its answer got lost.
+                        # The settlement may have been committed and its response lost.
                         lease.settling = True
                         continue
                     del self._leases[job.key]

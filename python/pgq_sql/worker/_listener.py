@@ -1,4 +1,4 @@
-"""LISTEN on a connection of its own: wakes the worker when a job arrives in an idle queue."""
+"""Listens on a dedicated connection and wakes the worker when a job arrives in an idle queue."""
 
 from __future__ import annotations
 
@@ -24,19 +24,19 @@ from ._log import log
 from ._reconnect import UNREACHABLE, Outage, one_line
 
 PING_INTERVAL = 30.0
-"""Seconds without a notification after which the connection is tried."""
+"""Seconds of inactivity after which the listener checks its connection."""
 RETRY_INTERVAL = 60.0
-"""Seconds to rest where LISTEN is refused, or hears nothing."""
+"""Seconds to wait after LISTEN was rejected or the probe failed."""
 HEARS_WITHIN = 5.0
-"""Seconds that a notification may take."""
+"""Seconds to wait for the probe notification."""
 TRIAL = "pgq_sql.trial"
-"""The channel to try that on. One for all: a pooler's session may go on listening to it."""
+"""The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
 
 
 class Listener:
-    """Holds the idle lock of the queues to watch, and calls `wake` with those that have news.
+    """Holds the idle locks of the watched queues, and calls `wake` with those that are notified.
 
-    A queue that begins to be watched is woken once: a job may have come before we listened.
+    Each queue is also woken when watching starts, because a job may have arrived before LISTEN.
     """
 
     def __init__(
@@ -55,7 +55,7 @@ class Listener:
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
-        # A socket, because a thread can wait for it and for the connection at once.
+        # Wake the thread through a socket, which it can select on together with the connection.
         self._wakeup_reader, self._wakeup_writer = socket.socketpair()
         self._wakeup_reader.setblocking(False)
         self._wakeup_writer.setblocking(False)
@@ -63,19 +63,19 @@ class Listener:
         self._thread.start()
 
     def watch(self, queues: frozenset[str]) -> None:
-        """Watch these queues and no others."""
+        """Replace the set of watched queues."""
         if queues != self._wanted:
             self._wanted = queues
             self._interrupt()
 
     def close(self, timeout: float) -> None:
-        """Stop, and close the connection."""
+        """Stop the thread and close its connection, waiting up to `timeout` seconds."""
         self._closed = True
         self._interrupt()
         self._thread.join(timeout)
 
     def _interrupt(self) -> None:
-        # Blocked: it has rung often enough. Closed: there is nobody to hear it.
+        # If the socket is full, a wakeup is pending. If it is closed, the thread has exited.
         with suppress(OSError):
             self._wakeup_writer.send(b"!")
 
@@ -94,7 +94,7 @@ class Listener:
             except Exception as error:
                 if not self._failure_logged:
                     self._failure_logged = True
-                    log.warning("cannot listen, so only polling: %s", one_line(error))
+                    log.warning("cannot listen, falling back to polling: %s", one_line(error))
                 self._sleep(RETRY_INTERVAL)
 
     def _sleep(self, seconds: float) -> None:
@@ -112,7 +112,7 @@ class Listener:
 
 
 class _Session:
-    """One connection's life."""
+    """The listener's state for one connection."""
 
     def __init__(self, listener: Listener, conn: Connection) -> None:
         self._listener = listener
@@ -121,7 +121,7 @@ class _Session:
         self._received: set[tuple[str, str]] = set()
         self._held: set[str] = set()
         self._queues: dict[str, str] = {}
-        # Notifications may come with the answer to any statement.
+        # Notifications can arrive with the response to any statement.
         conn.add_notify_handler(lambda notify: self._received.add((notify.channel, notify.payload)))
 
     def serve(self) -> None:
@@ -144,10 +144,10 @@ class _Session:
         self._listener._outage.recovered("listener")
 
     def _probe(self, selector: selectors.BaseSelector) -> None:
-        """Hear a notification of the client's, before any lock is taken.
+        """Check that notifications arrive on this connection before taking any idle lock.
 
-        A pooler's transaction mode takes LISTEN, to a session that others go on with, and hears
-        nothing; wait_begin would leave its lock there.
+        A pooler in transaction mode accepts LISTEN but delivers nothing, and `wait_begin` would
+        leave its lock on a server session that other clients use.
         """
         listener, channel, nonce = self._listener, sql.Identifier(TRIAL), secrets.token_hex(8)
         with self._call_timeout():
@@ -167,11 +167,11 @@ class _Session:
             listener._failure_logged = False
         elif not listener._closed:
             raise psycopg.NotSupportedError(
-                "notifications do not come through: is this a pooler? see listener_dsn"
+                "the test notification did not arrive; behind a pooler, set listener_dsn"
             )
 
     def _update_idle_locks(self, wanted: frozenset[str]) -> None:
-        """Take and leave idle locks until they are those of the queues to watch."""
+        """Acquire the idle locks of the `wanted` queues and release the others."""
         for name in self._held - wanted:
             self._held.discard(name)
             with (
@@ -181,7 +181,7 @@ class _Session:
             ):
                 self._listener._client.wait_end(name, conn=self._conn)
         for name in wanted - self._held:
-            # Dropped meanwhile: the worker tells, and goes on polling.
+            # If the queue was dropped, the dispatcher logs that and keeps polling.
             with suppress(QueueNotFound), self._call_timeout():
                 with read_committed(self._conn):
                     channel = self._listener._client.wait_begin(name, conn=self._conn)
@@ -192,7 +192,7 @@ class _Session:
                 self._listener._wake([name])
 
     def _deliver_notifications(self) -> None:
-        """Pass on what has been heard."""
+        """Wake the queues for which notifications have arrived."""
         self._read_notifications()
         woken = {self._queues[channel] for channel, _ in self._received if channel in self._queues}
         self._received.clear()

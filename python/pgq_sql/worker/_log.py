@@ -1,4 +1,4 @@
-"""The worker's log. Lines about a job have `job_id`, `queue` and `attempt` as fields too."""
+"""The worker's logger."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the answer to a settlement means, and who is to know of it."""
+"""Maps the database's response to a settlement to the outcome that is counted and logged."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SUCCESS: Mapping[Verb, str] = {
     "release": "released",
     "retry": "retried",
 }
-# What the second sending is told if the first was carried out and only its answer got lost.
+# The responses to a resent settlement whose first attempt was committed.
 ALREADY_APPLIED: Mapping[Verb, Collection[str]] = {
     "ack": {"gone"},
     "dead_letter": {"gone"},
@@ -24,11 +24,11 @@ ALREADY_APPLIED: Mapping[Verb, Collection[str]] = {
 
 
 def outcome(settlement: Settlement) -> str:
-    """What a settlement counts as: acked, retried, dead, released or lost."""
+    """Return the settlement's outcome: acked, retried, dead, released or lost."""
     response, verb = settlement.response, settlement.verb
     state = settlement.job._transaction
     if state.committed or (state.committing and response == "gone"):
-        # Released when the worker stopped, perhaps, but its ack was committed before.
+        # The handler's own transaction acked the job, whatever the worker sent afterwards.
         return "acked"
     if settlement.in_doubt and response in ALREADY_APPLIED[verb]:
         last = verb == "retry" and settlement.job.attempt >= settlement.job.max_attempts
@@ -37,13 +37,13 @@ def outcome(settlement: Settlement) -> str:
 
 
 def log_outcome(settlement: Settlement, outcome: str) -> None:
-    """Log what somebody should know."""
+    """Log the outcome unless it is an ordinary ack or release."""
     job, reason = settlement.job, settlement.headline
     if outcome == "lost":
-        log_job(logging.WARNING, job, ": %s before its %s", settlement.response, settlement.verb)
+        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, settlement.response)
     elif outcome == "dead":
-        log_job(logging.ERROR, job, " is dead: %s", reason)
+        log_job(logging.ERROR, job, "dead-lettered: %s", reason)
     elif outcome == "retried":
-        log_job(logging.WARNING, job, " will run again: %s", reason)
+        log_job(logging.WARNING, job, "will be retried: %s", reason)
     elif outcome == "acked" and settlement.error is not None:
-        log_job(logging.ERROR, job, " failed after its ack: %s", reason)
+        log_job(logging.ERROR, job, "handler failed after the ack: %s", reason)

@@ -1,4 +1,4 @@
-"""When to look into a queue: at once while there is work, then less and less often."""
+"""Decides when to poll each queue and how many jobs to claim from it."""
 
 from __future__ import annotations
 
@@ -14,29 +14,28 @@ from ._reconnect import jittered
 FIRST_PAUSE = 0.01
 MIN_PAUSE = 0.001
 MAX_CLAIM_SIZE = 1000
-"""Jobs to claim at most by one look: a transaction of some tens of milliseconds."""
+"""The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
 MAX_MUTE = 1.0
-"""Seconds at most for which notifications are not heard, after many that led to nothing."""
+"""The longest time, in seconds, that notifications are deferred after repeated empty polls."""
 BUSY_AFTER = 3
-"""Looks in a row that found something, after which notifications are not worth their cost."""
+"""Consecutive successful polls after which notifications cost more than they save."""
 
 
 @dataclass(slots=True, eq=False)
 class QueuePoller:
-    """One queue, as its worker sees it."""
+    """A worker's polling state for one queue. All times are on the monotonic clock."""
 
     name: str
     poll_interval: float
     consumer: AnyConsumer
     running: int = 0
-    """Handlers that run, or wait for a place."""
+    """The number of handler calls that are running or waiting to start."""
     next_poll: float = 0.0
     empty: bool = False
-    """The last look found nothing."""
+    """True if the last poll returned no jobs."""
     idle: bool = False
-    """So it did, and since then nothing has come; a job may be due later."""
+    """True if the last poll confirmed that no job is due and no notification has arrived since."""
     failure_logged: bool = False
-    """Its failure has been logged."""
     _empty_polls: int = 0
     _successful_polls: int = 0
     _notified: bool = True
@@ -46,17 +45,17 @@ class QueuePoller:
 
     @property
     def capacity(self) -> float:
-        """For how many more handlers its limit leaves room."""
+        """The number of additional handler calls that the consumer's limit allows."""
         limit = self.consumer.limit
         return math.inf if limit is None else limit - self.running
 
     @property
     def watched(self) -> bool:
-        """Whether to be notified of new jobs."""
+        """Whether the listener should watch this queue."""
         return self._successful_polls < BUSY_AFTER
 
     def wake(self) -> None:
-        """There may be a job: look at once, unless that has been in vain again and again."""
+        """Record a notification. It triggers a poll as soon as notifications are not muted."""
         self._notified, self.idle = True, False
         if self._muted_until < time.monotonic() - self.poll_interval:
             self._false_wakeups = 0
@@ -64,24 +63,24 @@ class QueuePoller:
             self._empty_polls = 0
 
     def poll_now(self) -> None:
-        """Look at once: what is known counts no more."""
+        """Make the next poll due immediately."""
         self.next_poll, self.idle = -math.inf, False
 
     def poll_at(self) -> float:
-        """When to look next, on the monotonic clock."""
+        """Return the time of the next poll."""
         return min(self.next_poll, self._muted_until) if self._notified else self.next_poll
 
     @property
     def needs_due_time(self) -> bool:
-        """Whether to ask too when the next job is due: not if there is one, or word of one."""
+        """Whether the next poll is likely to be empty and should also query `next_run_at`."""
         return self.empty and not self._notified
 
     def begin_poll(self) -> None:
-        """A look begins: what comes from now on is for the next one."""
+        """Record the start of a poll. Later notifications apply to the next one."""
         self._poll_was_notified, self._notified = self._notified, False
 
     def end_poll(self, jobs: int, more: bool, with_due_time: bool, due_in: float | None) -> None:
-        """Note what a look has brought; `due`: it was asked too when the next job is."""
+        """Schedule the next poll from the result of this one; see `ClaimRequest`."""
         now = time.monotonic()
         self.failure_logged = False
         self.empty = not jobs
@@ -90,7 +89,7 @@ class QueuePoller:
             self._empty_polls = self._false_wakeups = 0
             self._muted_until = -math.inf
             self._successful_polls += 1
-            # If there are no more, that was all, or all that could be had.
+            # A partial result means that no other job could be claimed just now.
             self.next_poll = now if more else now + FIRST_PAUSE
             return
         pause = min(FIRST_PAUSE * 2 ** min(self._empty_polls, 30), self.poll_interval)
@@ -98,7 +97,7 @@ class QueuePoller:
         self._successful_polls = 0
         self.next_poll = now + jittered(pause)
         if self._poll_was_notified:
-            # Others were faster, or somebody floods the channel.
+            # Another worker got the job first, or the channel is being flooded.
             mute_for = min(FIRST_PAUSE * 2**self._false_wakeups, MAX_MUTE, self.poll_interval)
             self._muted_until = now + mute_for
             self._false_wakeups = min(self._false_wakeups + 1, 30)
@@ -106,20 +105,21 @@ class QueuePoller:
             self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
 
     def failed(self) -> None:
-        """Look again much later: it cannot be looked into."""
-        # Nor along with an ack, which would fail with it; nor is it waited for.
+        """Record a rejected claim, and postpone the next poll by the full poll interval."""
+        # `empty` keeps the claim out of ack transactions, which it would abort. `idle` keeps
+        # until_idle from waiting for this queue.
         self.empty = self.idle = True
         self.next_poll = time.monotonic() + jittered(self.poll_interval)
 
 
 def allocate(pollers: Sequence[QueuePoller], free: int) -> dict[QueuePoller, int]:
-    """For how many jobs to ask each, where so many handlers are free: according to its weight."""
+    """Divide `free` handler slots by weight, and return the number of jobs to claim per queue."""
     if not pollers:
         return {}
     total = sum(poller.consumer.weight for poller in pollers)
     exact = {poller: free * poller.consumer.weight / total for poller in pollers}
     handlers = {poller: int(share) for poller, share in exact.items()}
-    # Who gets what is left is drawn: over many rounds that is fair, and needs no memory.
+    # Assign the remainder at random, which is fair on average and needs no state.
     if rest := free - sum(handlers.values()):
         fractions = [exact[poller] - handlers[poller] for poller in pollers]
         for poller in random.choices(pollers, fractions, k=rest):  # noqa: S311

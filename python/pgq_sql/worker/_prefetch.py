@@ -1,4 +1,4 @@
-"""How fast the handlers are, so that the next jobs are there when they end."""
+"""Estimates how many jobs to claim ahead of the handlers."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ import time
 PREFETCH_SECONDS = 0.05
 """Seconds of work to claim ahead of the handlers."""
 SMOOTHING_SECONDS = 0.2
-"""Seconds over which to measure how fast the handlers are."""
+"""The time constant of the moving average."""
 
 
 class PrefetchEstimator:
-    """The rate at which handlers end; guarded by whoever owns it."""
+    """A moving average of the rate at which handlers finish. The caller provides locking."""
 
     def __init__(self) -> None:
         self.finished = 0
@@ -19,7 +19,7 @@ class PrefetchEstimator:
         self._measured_at = 0.0
 
     def measure(self) -> None:
-        """Take in how many have `ended` since the last time."""
+        """Update the average from `finished`, and reset that counter."""
         now = time.monotonic()
         elapsed = max(now - self._measured_at, 1e-6)
         rate = self.finished / elapsed
@@ -28,5 +28,5 @@ class PrefetchEstimator:
 
     @property
     def ahead(self) -> int:
-        """How many more could begin before the next claim."""
+        """The number of handler calls expected to finish within `PREFETCH_SECONDS`."""
         return int(self._rate * PREFETCH_SECONDS)

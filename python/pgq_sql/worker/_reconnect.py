@@ -1,4 +1,4 @@
-"""Failures of the database: told once, waited out with patience."""
+"""Backoff and logging during database outages."""
 
 from __future__ import annotations
 
@@ -13,28 +13,28 @@ from ..errors import PgqError
 from ._watchdog import Watchdog
 
 UNREACHABLE = (psycopg.OperationalError, psycopg.InterfaceError)
-"""Nothing is wrong with the call: the same one may succeed later."""
+"""Connection errors, after which the same call may succeed later."""
 
 FIRST_PAUSE = 0.1
 MAX_PAUSE = 5.0
 
 
 def jittered(seconds: float) -> float:
-    """Somewhere around it, so that many workers don't come at once."""
+    """Vary a delay by up to 25 %, so that workers do not act in lockstep."""
     return seconds * random.uniform(0.75, 1.25)  # noqa: S311
 
 
 def one_line(error: BaseException) -> str:
-    """The error for a log: one line."""
+    """Format an exception as a single log line."""
     details = (error.detail, error.hint) if isinstance(error, PgqError) else ()
     detail = f" ({'; '.join(filter(None, details))})" if any(details) else ""
     return " ".join(f"{type(error).__name__}: {error}{detail}".split())
 
 
 class Outage:
-    """What the parts of one worker know together: one warning at the start, one word at the end.
+    """Tracks the failures of a worker's components, and logs an outage's start and end once.
 
-    When its watch is hurried, connections are cut by the worker itself, which is no outage.
+    Failures are ignored while the watchdog is aborting, because the worker causes them itself.
     """
 
     def __init__(self, log: logging.Logger, watchdog: Watchdog | None = None) -> None:
@@ -45,23 +45,23 @@ class Outage:
         self._since = 0.0
 
     def failed(self, component: str, error: BaseException) -> float:
-        """Another failure; the answer is how many seconds to wait before the next try."""
+        """Record a failure and return the number of seconds to wait before retrying."""
         if self._watchdog is not None and self._watchdog.aborting:
             return FIRST_PAUSE
         with self._lock:
             if not self._failures:
                 self._since = time.monotonic()
-                self._log.warning("database: %s; trying again until it answers", one_line(error))
+                self._log.warning("database unavailable, retrying: %s", one_line(error))
             else:
                 self._log.debug("%s: %s", component, one_line(error))
             failures = self._failures[component] = self._failures.get(component, 0) + 1
         return jittered(min(MAX_PAUSE, FIRST_PAUSE * 2 ** (min(failures, 10) - 1)))
 
     def recovered(self, component: str) -> None:
-        """The database has answered this part."""
+        """Record a successful call. The outage ends when every component has recovered."""
         if not self._failures:
             return
         with self._lock:
             if self._failures.pop(component, None) is not None and not self._failures:
                 seconds = time.monotonic() - self._since
-                self._log.info("database: answers again after %.1f s", seconds)
+                self._log.info("database available again after %.1f s", seconds)

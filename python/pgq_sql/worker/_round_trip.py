@@ -1,4 +1,4 @@
-"""One round trip: the ends of some claims, and new claims."""
+"""Sends settlements and claims to the database in as few round trips as possible."""
 
 from __future__ import annotations
 
@@ -31,19 +31,20 @@ select extract(epoch from
 
 @dataclass(slots=True, eq=False)
 class ClaimRequest:
-    """A look into a queue: for up to `n` jobs, perhaps for when the next one is due."""
+    """A request for up to `n` jobs of one queue, and its result."""
 
     poller: QueuePoller
     n: int
     with_due_time: bool
     batches: list[list[HeldJob]] = field(default_factory=list)
-    """What has come: all that was ready, or each group's jobs."""
+    """The jobs returned by each call of `claim` or `claim_group`."""
     due_in: float | None = None
+    """Seconds until the next job is due, if `with_due_time` is set and there is such a job."""
     completed: bool = False
 
     @property
     def calls(self) -> int:
-        """How many calls it takes: one for each group, unless there was nothing the last time."""
+        """The number of SQL calls: one per group when claiming groups from a busy queue."""
         consumer = self.poller.consumer
         if not consumer.by_group or self.poller.empty:
             return 1
@@ -51,22 +52,21 @@ class ClaimRequest:
 
     @property
     def jobs(self) -> list[HeldJob]:
-        """All that have come."""
+        """All claimed jobs."""
         return [job for batch in self.batches for job in batch]
 
     @property
     def more(self) -> bool:
-        """Whether there may be more: as many as asked for have come, or a run in each call."""
+        """Whether the request was filled, in which case more jobs may be ready."""
         if self.poller.consumer.by_group:
             return all(self.batches)
         return len(self.jobs) >= self.n
 
 
 class RoundTrip:
-    """Speaks to the database for the dispatcher.
+    """Runs the dispatcher's SQL, without retries.
 
-    What was answered, and committed, is written into the settlements and asks, also if an
-    exception comes out.
+    Committed results are stored in the settlements and requests, even if a later call raises.
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class RoundTrip:
         self._due_in = client._statements.fill(DUE_IN)
 
     def is_serializable(self, result: object) -> bool:
-        """Whether it is JSON, for the client's `dumps`."""
+        """Return whether the client's `dumps` can encode `result`."""
         try:
             self._client._statements.call("ack", {"result": result})
         except Exception:
@@ -96,10 +96,10 @@ class RoundTrip:
         requests: Sequence[ClaimRequest],
         timeout: float = math.inf,
     ) -> None:
-        """Settle, then ask; wait at most so many seconds for each answer.
+        """Settle and then claim, waiting up to `timeout` seconds for each response.
 
-        Acks and claims share one transaction and one commit. The other verbs, rarer, have
-        their own: a transaction that locks rows by two statements could deadlock with a renewal.
+        Acks and claims share one transaction. Each of the rarer verbs gets its own, because a
+        transaction with two settle calls could deadlock with a renewal.
         """
         for one in settlements:
             if one.job._transaction.committed:
@@ -112,14 +112,14 @@ class RoundTrip:
             self._ack_and_claim(acks, requests, timeout)
 
     def check(self, queues: Iterable[str]) -> None:
-        """VersionMismatch or QueueNotFound if the schema or the queues are not there."""
+        """Check the schema and the queues. Raises VersionMismatch or QueueNotFound."""
         with self._connection() as conn:
             self._client.check(conn=conn)
             for name in queues:
                 self._client.next_run_at(name, conn=conn)
 
     def declare(self, schedules: Iterable[Schedule]) -> list[str]:
-        """Make these schedules so, all or none; the answer names those that were not."""
+        """Declare the schedules in one transaction, and return the names of those that changed."""
         with self._connection() as conn, conn.transaction():
             return declare(self._client, schedules, conn)
 
@@ -157,7 +157,7 @@ class RoundTrip:
                     if request.with_due_time
                 ]
             results = [cursor.fetchall() for cursor in cursors]
-        # Nothing counts before the commit, which is behind us only now.
+        # Store the results only now that the transaction has committed.
         rest = iter(results)
         if acks:
             _store_responses(acks, next(rest))
@@ -189,7 +189,7 @@ class RoundTrip:
         for one in acks:
             _, values = self._client._statements.call("ack", {"result": one.result})
             if not can_store(str(values.get("result", "")), encoding):
-                message = ": its result is not kept: database encoding %s cannot store it"
+                message = "result dropped: database encoding %s cannot store it"
                 log_job(logging.WARNING, one.job, message, encoding)
                 one.result = None
 
@@ -211,14 +211,14 @@ def _store_responses(group: Sequence[Settlement], rows: Iterable[Row]) -> None:
 
 @contextmanager
 def _pipeline(conn: Connection) -> Iterator[None]:
-    """Send several statements at once, as one transaction.
+    """Send the block's statements in one round trip and one transaction.
 
-    Of several errors the first is raised; those that follow from it would only be noise. The
-    connection is not used again: psycopg believes that it has prepared statements on it which
-    the server, skipping the rest of the pipeline, has never seen.
+    Only the first error is raised, because the others follow from it. The connection is then
+    closed: the server skips the rest of the pipeline, including statements that psycopg has
+    recorded as prepared.
     """
     if not psycopg.Pipeline.is_supported():
-        # libpq before 14: each statement is a round trip, and a transaction of its own.
+        # Before libpq 14, each statement needs its own round trip and transaction.
         yield
         return
     first: psycopg.Error | None = None

@@ -1,4 +1,4 @@
-"""Between a worker's dispatcher and what runs its handlers."""
+"""The interface between the dispatcher and the runners."""
 
 from __future__ import annotations
 
@@ -9,31 +9,31 @@ from ._jobs import HeldJob
 from ._settlements import Settlement
 
 Unit: TypeAlias = Sequence[HeldJob]
-"""What one call of a handler is for: one job, or a batch."""
+"""The jobs of one handler call: a single job or a batch."""
 
 
 class RunnerEvents(Protocol):
-    """What a runner tells; from any thread."""
+    """The callbacks of a runner. They may be called from any thread."""
 
     def started(self, unit: Unit) -> None:
-        """The handler is about to be called: its time runs."""
+        """Called just before the handler is."""
 
     def finished(self, units: Sequence[Unit], settlements: Sequence[Settlement]) -> None:
-        """Handlers have ended: how each of their jobs is to end."""
+        """Called after handlers have finished, with one settlement for each job."""
 
 
 class Runner(Protocol):
-    """Runs handlers; asked by the dispatcher alone, in its thread or that of its leases."""
+    """Runs handlers for the dispatcher. The lease and watchdog threads also call `cancel`."""
 
     def submit(self, units: Iterable[Unit]) -> None:
-        """Run these, in this order, when it can."""
+        """Queue the units to be started in this order."""
 
     def take_pending(self) -> list[Unit]:
-        """Those whose handler has not begun; they will not run."""
+        """Remove and return the units whose handlers have not started."""
         ...
 
     def cancel(self, unit: Unit) -> None:
-        """What its handler still does is in vain."""
+        """Stop the unit's handler if possible."""
 
     def close(self, timeout: float) -> None:
-        """Run no more; wait so many seconds for what runs."""
+        """Shut down, waiting up to `timeout` seconds for running handlers."""

@@ -1,4 +1,4 @@
-"""Schedules as an application declares them."""
+"""Schedules that a worker declares at start-up."""
 
 from __future__ import annotations
 
@@ -13,24 +13,24 @@ from ..words import Backoff, Misfire, Overlap
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """What `Client.schedule` takes, to be given to a worker, which makes it so when it starts."""
+    """A schedule for a worker to create or update at start-up. See `Client.schedule`."""
 
     name: str
     queue: str
     _: KW_ONLY
     cron: str | None = None
-    """Five fields: minute, hour, day of month, month, day of week; or @daily and the like."""
+    """Five fields (minute, hour, day of month, month, day of week) or a macro such as @daily."""
     every: timedelta | None = None
-    """Instead of `cron`: an interval, counted from 1970-01-01 UTC."""
+    """A fixed interval, counted from 1970-01-01 UTC. Use either this or `cron`."""
     payload: object = field(default_factory=dict)
     timezone: str | None = None
-    """In which `cron` is meant, such as 'Europe/Berlin'; UTC unless said."""
+    """The time zone for `cron`, such as 'Europe/Berlin'. The default is UTC."""
     misfire: Misfire | None = None
-    """Of ticks that were missed: 'one' runs the last (the default), 'all' each, 'skip' none."""
+    """Which missed ticks to run: the latest ('one', the default), 'all', or none ('skip')."""
     misfire_window: timedelta | None = None
-    """None that is later than that."""
+    """Ticks that are overdue by more than this are skipped."""
     overlap: Overlap | None = None
-    """'skip': no job while the one before is not finished; 'allow' unless said."""
+    """'skip' omits a tick while the previous job is unfinished. The default is 'allow'."""
     priority: int | None = None
     max_attempts: int | None = None
     visibility_timeout: timedelta | None = None
@@ -47,10 +47,10 @@ class Schedule:
 
 
 def declare(client: Client, schedules: Iterable[Schedule], conn: Joinable) -> list[str]:
-    """Make them so; the answer names those that were not. Others, and pauses, are left alone."""
+    """Create or update the schedules, and return the names of those that changed."""
     return [
         one.name
-        # In one order, so that two of these do not wait for each other.
+        # A fixed order prevents deadlocks between workers that start together.
         for one in sorted(schedules, key=lambda one: one.name)
         if client.schedule(
             **{part.name: getattr(one, part.name) for part in fields(one)}, conn=conn

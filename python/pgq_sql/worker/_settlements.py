@@ -1,4 +1,4 @@
-"""How a handler's run ends: what it may raise, and what that means for its job."""
+"""Converts a handler's return value or exception into settlements."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from ._jobs import HeldJob
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release"]
 
 MAX_DELAY = timedelta(milliseconds=9_007_199_254_740)
-"""What the schema takes for a duration."""
+"""The longest duration that the schema accepts."""
 
 
 class Retry(Exception):
-    """Raise it in a handler: run the job again after `delay`, or after its backoff."""
+    """Raise in a handler to retry the job after `delay`, or after its backoff by default."""
 
     def __init__(self, delay: timedelta | None = None, reason: str = "retry") -> None:
         super().__init__(reason)
@@ -28,14 +28,14 @@ class Retry(Exception):
 
 
 class DeadLetter(Exception):
-    """Raise it in a handler: the job will never succeed; keep it among the dead."""
+    """Raise in a handler to dead-letter the job without further attempts."""
 
     def __init__(self, reason: str = "failed") -> None:
         super().__init__(reason)
 
 
 class Snooze(Exception):
-    """Raise it in a handler: not now, but after `delay`; costs no attempt."""
+    """Raise in a handler to run the job again after `delay` without using an attempt."""
 
     def __init__(self, delay: timedelta) -> None:
         super().__init__(f"snoozed for {delay}")
@@ -44,7 +44,7 @@ class Snooze(Exception):
 
 @dataclass(slots=True, eq=False)
 class Settlement:
-    """How a claim is to end."""
+    """The call that ends a claim, and the database's response to it."""
 
     job: HeldJob
     verb: Verb
@@ -53,7 +53,7 @@ class Settlement:
     result: object = None
     response: str | None = None
     in_doubt: bool = False
-    """It was sent and no answer came: it may have been carried out."""
+    """True if it was sent without a response, so that it may have been committed."""
     rejections: int = 0
 
     @property
@@ -63,14 +63,14 @@ class Settlement:
 
 
 def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:
-    """The handler has returned."""
+    """Return the settlements for a handler that returned `result`."""
     if not isinstance(consumer, BatchConsumer):
         return [_from_value(consumer, jobs[0], result)]
     if result is None:
         return [_acked(job, None) for job in jobs]
     if not isinstance(result, list | tuple) or len(result) != len(jobs):
-        found = f"{len(result)} of them" if isinstance(result, list) else type(result).__name__
-        error = TypeError(f"a batch handler answers None or {len(jobs)} results, not {found}")
+        found = len(result) if isinstance(result, list) else type(result).__name__
+        error = TypeError(f"a batch handler must return None or {len(jobs)} results, not {found}")
         return from_exception(consumer, jobs, error)
     return [_from_value(consumer, job, one) for job, one in zip(jobs, result, strict=True)]
 
@@ -81,10 +81,10 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
     if isinstance(result, BaseException):
         return _classify_safely(consumer, job, result)
     if isinstance(result, type) or inspect.isgenerator(result) or inspect.isawaitable(result):
-        # Nothing of it has run: `raise Retry` forgotten, a yield, an await.
+        # The work was not done: the handler lacks a `raise` or an `await`, or is a generator.
         found = result.__name__ if isinstance(result, type) else type(result).__name__
         return _classify_safely(
-            consumer, job, TypeError(f"the handler answered {found}, which is no result")
+            consumer, job, TypeError(f"the handler returned {found}, which is not a valid result")
         )
     return _acked(job, result)
 
@@ -92,24 +92,24 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
 def from_exception(
     consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
 ) -> list[Settlement]:
-    """The handler has raised: what that means for its jobs."""
+    """Return the settlements for a handler that raised `error`."""
     return [_classify_safely(consumer, job, error) for job in jobs]
 
 
 def from_unreadable(job: HeldJob) -> Settlement | None:
-    """How a job ends that no handler can be given: None if it can."""
+    """Return a retry if the job's payload or headers could not be decoded, otherwise None."""
     for name, value in (("payload", job.payload), ("headers", job.headers)):
         if isinstance(value, Unreadable):
-            return Settlement(job, "retry", f"its {name} cannot be read\n{error_text(value.error)}")
+            return Settlement(job, "retry", f"cannot decode the {name}\n{error_text(value.error)}")
     return None
 
 
 def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
-    """The handler's time is over."""
+    """Return the settlement for a handler that exceeded its timeout."""
     assert consumer.timeout is not None
     seconds = consumer.timeout.total_seconds()
     return _classify_safely(
-        consumer, job, TimeoutError(f"the handler was not done after {seconds:g} s")
+        consumer, job, TimeoutError(f"the handler timed out after {seconds:g} s")
     )
 
 
@@ -120,8 +120,8 @@ def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
 
 def _acked(job: HeldJob, result: object) -> Settlement:
     if job._transaction.committing and not job._transaction.committed:
-        # If it was committed this is told `gone`, which counts as done.
-        return Settlement(job, "retry", "its ack was not committed")
+        # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
+        return Settlement(job, "retry", "the handler's ack was not committed")
     return Settlement(job, "ack", result=None if job._transaction.committed else result)
 
 
@@ -129,9 +129,9 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
     try:
         return _classify(consumer, job, error)
     except BaseException as secondary:
-        # An exception may be of any class, whose parts raise what they like.
+        # Any attribute of a user-defined exception can itself raise.
         return Settlement(
-            job, "retry", f"{type_name(error)}, which cannot be read: {type_name(secondary)}"
+            job, "retry", f"{type_name(error)} (inspecting it raised {type_name(secondary)})"
         )
 
 
@@ -151,9 +151,9 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
 
 
 def checked_delay(delay: object) -> timedelta:
-    """The delay, if the database can take it."""
+    """Return `delay` after checking its type and range."""
     if not isinstance(delay, timedelta):
         raise TypeError(f"delay must be timedelta, not {type(delay).__name__}")
     if not timedelta(0) <= delay <= MAX_DELAY:
-        raise ValueError("delay must be from 0 to 285 years")
+        raise ValueError(f"delay must be from 0 to 285 years, not {delay}")
     return delay

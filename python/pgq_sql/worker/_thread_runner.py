@@ -1,4 +1,4 @@
-"""Handlers that are ordinary functions, in threads."""
+"""Runs synchronous handlers in threads."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ._settlements import Settlement, from_exception, from_result, released
 
 
 class ThreadRunner:
-    """A fixed number of threads that run handlers, in the order of submission."""
+    """A fixed pool of threads that start handlers in submission order."""
 
     def __init__(
         self, size: int, consumers: Mapping[str, AnyConsumer], events: RunnerEvents
@@ -22,7 +22,7 @@ class ThreadRunner:
         self._consumers = consumers
         self._events = events
         self._pending: queue.SimpleQueue[Unit | None] = queue.SimpleQueue()
-        # Daemons: a handler that never returns must not keep the process.
+        # Use daemon threads, so that a handler that never returns cannot block process exit.
         self._threads = [
             threading.Thread(target=self._run, name=f"pgq-handler-{number}", daemon=True)
             for number in range(1, size + 1)
@@ -31,12 +31,12 @@ class ThreadRunner:
             thread.start()
 
     def submit(self, units: Iterable[Unit]) -> None:
-        """Run these, in this order, when a thread is free."""
+        """Queue the units to be started in this order."""
         for unit in units:
             self._pending.put(unit)
 
     def take_pending(self) -> list[Unit]:
-        """Those that have not begun; they will not run."""
+        """Remove and return the units whose handlers have not started."""
         units: list[Unit] = []
         while True:
             try:
@@ -47,10 +47,10 @@ class ThreadRunner:
                 units.append(unit)
 
     def cancel(self, unit: Unit) -> None:
-        """A thread cannot be made to stop: the handler may look at `job.lost`."""
+        """Do nothing: a thread cannot be interrupted, but the handler can check `job.lost`."""
 
     def close(self, timeout: float) -> None:
-        """Run no more; wait so many seconds for what runs."""
+        """Shut down, waiting up to `timeout` seconds for running handlers."""
         for _ in self._threads:
             self._pending.put(None)
         deadline = time.monotonic() + timeout
@@ -63,7 +63,7 @@ class ThreadRunner:
 
     def _run_handler(self, unit: Unit) -> list[Settlement]:
         if any(job.lost.is_set() for job in unit):
-            # Lost while it waited here: somebody else may be running it.
+            # A lease was lost before the handler started; another worker may have the job.
             return released(unit)
         consumer = self._consumers[unit[0].queue]
         self._events.started(unit)
@@ -71,7 +71,7 @@ class ThreadRunner:
             result = consumer.handler(unit if isinstance(consumer, BatchConsumer) else unit[0])
             if inspect.iscoroutine(result):
                 result.close()
-                raise TypeError("a coroutine function needs an AsyncWorker")
+                raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
             return from_result(consumer, unit, result)
         except BaseException as error:
             return from_exception(consumer, unit, error)

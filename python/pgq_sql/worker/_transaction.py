@@ -1,4 +1,4 @@
-"""What a handler is given: a job, or a batch of them, in the hands of a worker."""
+"""The state and checks behind `job.transaction()`, shared by sync and async jobs."""
 
 from __future__ import annotations
 
@@ -23,41 +23,42 @@ ClientT = TypeVar("ClientT")
 
 
 class WorkerContext(NamedTuple, Generic[ClientT]):
-    """What a job's transaction needs of its worker."""
+    """The parts of a worker that a job needs for its own database calls."""
 
     client: ClientT
     call_timeout: CallTimeout
 
 
 def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[ClientT]:
-    """The client of the worker that runs the job, and its patience."""
+    """Return `context`, or raise Closed if the job was not claimed by a worker."""
     if context is None:
-        raise Closed("no worker runs this job", hint="Only its handler can use it so.")
+        raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
     return context
 
 
 @dataclass(slots=True, eq=False)
 class TransactionState:
-    """How far a job's `transaction` has come."""
+    """The progress of the handler's transaction that acks a job."""
 
     line: Line | None = None
     conn: Any = None
-    """That of the transaction, while it is open."""
+    """The transaction's connection while it is open."""
     committing: bool = False
-    """Its ack is being committed, or has been: that the claim is gone is no surprise."""
+    """The ack may have been committed, so a missing job does not imply a lost lease."""
     committed: bool = False
-    """Its ack has been committed."""
+    """The ack is known to have been committed."""
 
 
 @contextmanager
 def committing(states: Collection[TransactionState]) -> Iterator[None]:
-    """Around the commit."""
+    """Record in `states` the progress of the ack and commit that run inside this context."""
     for state in states:
         state.committing = True
     try:
         yield
     except BaseException as error:
-        # Where only the answer got lost it may have been done: then its end is told `gone`.
+        # After a connection error the commit may have succeeded. If it did, the worker's settlement
+        # returns `gone`.
         if not isinstance(error, UNREACHABLE):
             for state in states:
                 state.committing = False
@@ -70,17 +71,18 @@ def committing(states: Collection[TransactionState]) -> Iterator[None]:
 def abortable(
     jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout
 ) -> Iterator[Call]:
-    """If the handler's time is over, its transaction must not hold up how the jobs end."""
+    """Register the jobs' transaction, so that the worker can abort it if the handler times out."""
     if any(job._transaction.line is not None for job in jobs):
-        # Their row locks would wait for each other, and PostgreSQL would see no deadlock.
-        raise InvalidState("the job has a transaction already", hint="Do all in one.")
+        # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
+        raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
     with call_timeout.guard(conn) as call:
         for job in jobs:
             job._transaction.line, job._transaction.conn = call.line, conn
         try:
-            # Looked at only now, so that whoever sets it meanwhile finds the line.
+            # Check after registering, so that a concurrent timeout is either seen here or finds the
+            # connection to abort.
             if lost := next((job for job in jobs if job.lost), None):
-                raise _lease_lost(lost, "The handler was told by job.lost.")
+                raise _lease_lost(lost, "job.lost was set before the transaction began.")
             yield call
         finally:
             for job in jobs:
@@ -89,29 +91,29 @@ def abortable(
 
 @contextmanager
 def handler_block(call: Call, conn: AnyConnection) -> Iterator[None]:
-    """Around the handler's own statements, which may take as long as they like."""
+    """Suspend the call timeout for the handler's block, which must not end the transaction."""
     call.pause()
     try:
         yield
     except psycopg.Rollback as error:
-        # psycopg would swallow it, and the handler go on as if all was done.
+        # psycopg would suppress Rollback, and the handler would continue as if it had committed.
         raise InvalidState(
-            "the transaction was rolled back", hint="To end the handler too, raise Retry."
+            "the transaction was rolled back", hint="Raise Retry to roll back and retry the job."
         ) from error
     finally:
         call.restart()
     if conn.info.transaction_status == TransactionStatus.IDLE:
         raise InvalidState(
-            "the transaction was ended by the handler's own statement",
-            hint="The block ends it, together with the job.",
+            "the handler ended the job's transaction",
+            hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
         )
 
 
 def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:
-    """Roll the transaction back if a lease has run out in it."""
+    """Raise LeaseLost, which rolls the transaction back, unless every job was acked."""
     for job, outcome in zip(jobs, outcomes, strict=True):
         if outcome != "acked":
-            raise _lease_lost(job, "It ran out during the transaction, which is rolled back.")
+            raise _lease_lost(job, "The lease ended during the transaction, which must roll back.")
 
 
 def _lease_lost(job: HeldJob, hint: str) -> LeaseLost:

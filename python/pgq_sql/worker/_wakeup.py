@@ -1,4 +1,4 @@
-"""Waking a thread that sleeps."""
+"""A wakeup that is safe to use from signal handlers."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from threading import TIMEOUT_MAX
 
 
 class Bell:
-    """Wakes one thread; any may ring it, and so may a signal handler.
+    """Wakes one waiting thread. Any thread or signal handler can call `ring`.
 
-    A ring stays until it is heard. That of a Condition is lost if a signal handler notifies
-    between its thread's last look and its wait, which nobody else could do.
+    A wakeup stays pending until `wait` consumes it. A Condition would lose the wakeup if a signal
+    handler interrupted the waiting thread between its last check and its wait.
     """
 
     __slots__ = ("_rings",)
 
     def __init__(self) -> None:
-        # The only thing to wait for whose put may interrupt its own get: the library says so.
+        # SimpleQueue is the only primitive whose put() is documented to be reentrant with get().
         self._rings: queue.SimpleQueue[None] = queue.SimpleQueue()
 
     def ring(self) -> None:
-        """Wake it: first change what it is to find, then ring."""
+        """Wake the thread. Change the state that it checks before calling this."""
         if self._rings.empty():
             self._rings.put(None)
 
     def wait(self, seconds: float = math.inf) -> None:
-        """Until somebody rings or has rung, but no longer than this."""
+        """Wait up to `seconds` for a wakeup, returning immediately if one is pending."""
         with suppress(queue.Empty):
             self._rings.get(timeout=None if seconds == math.inf else min(seconds, TIMEOUT_MAX))

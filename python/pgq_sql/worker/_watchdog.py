@@ -1,4 +1,4 @@
-"""Acting when a time has come, also while all other threads wait for the database."""
+"""A timer thread that enforces deadlines while other threads are blocked on the database."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ from ._wakeup import Bell
 
 
 class Watchdog:
-    """A thread that calls each `act(now)` when its time has come; the answer is the next time."""
+    """Runs all callbacks whenever a deadline passes.
+
+    A callback receives the current monotonic time and returns its next deadline.
+    """
 
     def __init__(self) -> None:
         self._callbacks: list[Callable[[float], float]] = []
         self._wakes_at = math.inf
-        # hurried: for good; _hurry: until the thread has acted on it.
+        # `aborting` stays set. `_abort_pending` is cleared when the thread runs the callbacks.
         self.aborting = self._abort_pending = self._closed = False
         self._lock = threading.Lock()
         self._bell = Bell()
@@ -24,25 +27,25 @@ class Watchdog:
         self._thread.start()
 
     def add(self, callback: Callable[[float], float]) -> None:
-        """Call this from now on; it must not wait for anything."""
+        """Register a callback, which must not block."""
         with self._lock:
             self._callbacks.append(callback)
 
     def wake_by(self, when: float) -> None:
-        """There is something to do at this time, on the monotonic clock."""
+        """Run the callbacks no later than the monotonic time `when`."""
         if when < self._wakes_at:
             with self._lock:
                 self._wakes_at = min(self._wakes_at, when)
             self._bell.ring()
 
     def abort(self) -> None:
-        """Whoever waits for the database is to wait no longer."""
-        # Without the lock, which a signal handler may find held by what it interrupts.
+        """Abort all current and future database calls."""
+        # Take no lock: a signal handler may have interrupted the thread that holds it.
         self.aborting = self._abort_pending = True
         self._bell.ring()
 
     def close(self, timeout: float) -> None:
-        """Act once more, for those who still wait for the database, and then no more."""
+        """Abort the remaining database calls and stop the thread."""
         self.aborting = self._closed = True
         self._bell.ring()
         self._thread.join(timeout)
@@ -55,7 +58,7 @@ class Watchdog:
                 self._bell.wait(left)
             with self._lock:
                 last, self._abort_pending = self._closed, False
-                # Before the acts look, so that what comes while they do is not missed.
+                # Reset this first, so that a deadline added during the callbacks is kept.
                 self._wakes_at = math.inf
             now = time.monotonic()
             for callback in self._callbacks:

@@ -1,4 +1,4 @@
-"""The workers: they run a handler for each job of their queues, in threads or in an event loop."""
+"""The public worker classes: options, start-up and shutdown."""
 
 from __future__ import annotations
 
@@ -37,28 +37,28 @@ from ._watchdog import Watchdog
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What a worker has done, in claims."""
+    """The number of jobs that a worker has claimed, and the outcomes of those claims."""
 
     claimed: int = 0
     acked: int = 0
     retried: int = 0
     dead: int = 0
     released: int = 0
-    """Given back at no cost: snoozed, or not finished when the worker ended."""
+    """Released without using an attempt: snoozed, or unfinished when the worker stopped."""
     lost: int = 0
-    """Ended by somebody else, or by the lease."""
+    """Ended by another session or by lease expiry, or rejected each time it was settled."""
     left: int = 0
-    """Left to their leases when the worker ended: nobody could be told their end."""
+    """Not settled when the worker stopped. These jobs stay claimed until their leases expire."""
 
 
 POLL_INTERVAL = timedelta(seconds=5)
 DRAIN_TIMEOUT = timedelta(seconds=30)
 CONNECTIONS = 3
-"""What a worker needs to talk: for claims and acks, for renewals, for the listener's trial."""
+"""The worker's own pool size: one connection each for claims, renewals and the LISTEN probe."""
 
 
 class _Worker:
-    """What both workers are told, and how they are stopped."""
+    """The options and life cycle shared by `Worker` and `AsyncWorker`."""
 
     def __init__(
         self,
@@ -75,16 +75,24 @@ class _Worker:
         schedules: Iterable[Schedule],
     ) -> None:
         if not isinstance(client, Client):
-            raise TypeError(f"a Worker needs a Client, not {type(client).__name__}")
+            raise TypeError(f"client must be a Client, not {type(client).__name__}")
         if not handlers:
-            raise InvalidArgument("a worker needs a handler")
-        if concurrency < 1 or prefetch < 0:
-            raise InvalidArgument("concurrency must be at least 1, prefetch at least 0")
+            raise InvalidArgument("handlers must not be empty")
+        if concurrency < 1:
+            raise InvalidArgument(f"concurrency must be at least 1, not {concurrency}")
+        if prefetch < 0:
+            raise InvalidArgument(f"prefetch must be at least 0, not {prefetch}")
         for name, value in (("poll_interval", poll_interval), ("drain_timeout", drain_timeout)):
             if not isinstance(value, timedelta):
                 raise TypeError(f"{name} must be timedelta, not {type(value).__name__}")
-        if poll_interval <= timedelta(0) or drain_timeout < timedelta(0):
-            raise InvalidArgument("poll_interval must be positive, drain_timeout not negative")
+        if poll_interval <= timedelta(0):
+            raise InvalidArgument(
+                f"poll_interval must be positive, not {poll_interval.total_seconds():g} s"
+            )
+        if drain_timeout < timedelta(0):
+            raise InvalidArgument(
+                f"drain_timeout must be at least 0, not {drain_timeout.total_seconds():g} s"
+            )
         self.worker = worker or f"{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
         self._client = client
         self._consumers = consumers(handlers)
@@ -97,7 +105,9 @@ class _Worker:
         self._schedules = tuple(schedules)
         for one in self._schedules:
             if not isinstance(one, Schedule):
-                raise TypeError(f"schedules must be of Schedule, not {type(one).__name__}")
+                raise TypeError(
+                    f"schedules must contain Schedule objects, not {type(one).__name__}"
+                )
         self._counts: Counter[str] = Counter()
         # Reentrant, because signal handlers call stop().
         self._lock = threading.RLock()
@@ -106,18 +116,24 @@ class _Worker:
 
     @property
     def report(self) -> Report:
-        """What it has done so far."""
-        # Not all of the counts: a later schema may have answers that have no field here.
+        """The worker's counts so far."""
+        # A newer schema may return outcomes for which Report has no field.
         return Report(**{field.name: self._counts[field.name] for field in fields(Report)})
 
     def stop(self, *, now: bool = False) -> None:
-        """Let `run` end: claim no more, finish what runs, release the rest. `now`: at once."""
+        """Make `run` return. This is safe to call from any thread and from signal handlers.
+
+        The worker stops claiming, waits up to `drain_timeout` for running handlers, and releases
+        the remaining jobs. With `now=True` it waits for neither the handlers nor the database, and
+        its jobs stay claimed until their leases expire.
+        """
         with self._lock:
             self._stopping = True
             if now:
                 self._aborting = True
             dispatcher = self._dispatcher
-        # Not under the lock: a signal handler may come between whoever holds the dispatcher's.
+        # Call it outside our lock: a signal handler may interrupt a thread that holds the
+        # dispatcher's lock.
         if dispatcher is not None:
             dispatcher.stop(self._aborting)
 
@@ -130,12 +146,12 @@ class _Worker:
     ) -> Dispatcher:
         with self._lock:
             if self._closed:
-                raise Closed("the worker has been stopped", hint="Make a new Worker.")
+                raise Closed("the worker has been stopped", hint="Create a new worker.")
             if self._dispatcher is not None:
-                raise Closed("the worker is running already", hint="Make another Worker.")
+                raise Closed("the worker is already running", hint="Create another worker.")
             watchdog = Watchdog()
             call_timeout = CallTimeout(watchdog)
-            # Its own, because handlers may have taken all of the client's for themselves.
+            # Use a separate pool, because handlers may hold all of the client's connections.
             self._own_client = self._client._apart(CONNECTIONS, call_timeout.guard)
             self._dispatcher = Dispatcher(
                 self._own_client,
@@ -176,19 +192,22 @@ class _Worker:
 
 
 class Worker(_Worker):
-    """Runs `handlers[queue](job)` for each job of its queues, in `concurrency` threads.
+    """Calls `handlers[queue](job)` for each job of its queues, in `concurrency` threads.
 
-    A handler that returns acks its job. It raises `Retry`, `DeadLetter` or `Snooze` for another
-    end; any other exception is a retry, and its text is kept with the job. Leases are renewed
-    while it runs; `job.lost` is set when one is lost.
+    A job is acked when its handler returns. The handler can raise `Retry`, `DeadLetter` or `Snooze`
+    to choose another outcome. Any other exception causes a retry, and its text is stored with the
+    job. The worker renews the lease while the handler runs, and sets `job.lost` if the lease is
+    lost.
 
-    Jobs are found by LISTEN, and by polling: at first every few milliseconds, then less often
-    down to every `poll_interval`. No failure of the database ends the worker.
+    The worker finds jobs through LISTEN and by polling. It polls an empty queue after a few
+    milliseconds at first, and backs off to `poll_interval`. It keeps running through database
+    failures.
 
-    `prefetch` bounds what is claimed ahead of the threads, where handlers are so fast that it
-    pays. `worker` labels the claims. `drain_timeout` is given to handlers when the worker
-    stops. `listener_dsn` is for poolers that LISTEN cannot pass; `listen=False` polls only.
-    `schedules` are made so when it starts; others, and pauses, are left alone.
+    `prefetch` limits the work claimed ahead of the threads; the worker prefetches only when
+    handlers are fast. `worker` is the label stored with each claim. `drain_timeout` is the time
+    that running handlers get after `stop`. `listener_dsn` lets the listener bypass a pooler that
+    does not support LISTEN, and `listen=False` turns the listener off. `schedules` are created or
+    updated at start-up; other schedules are not changed, and paused ones stay paused.
     """
 
     def __init__(
@@ -220,13 +239,16 @@ class Worker(_Worker):
         reject_coroutines(self._consumers)
 
     def run(self, *, signals: bool = False, until_idle: bool = False) -> Report:
-        """Work until `stop`.
+        """Process jobs until `stop` is called, and return the report.
 
-        `signals`: SIGTERM and SIGINT stop it, a second one at once; only in the main thread.
-        `until_idle`: or until no job is ready. What is due later is left alone.
+        With `signals=True`, SIGTERM and SIGINT call `stop()`, and a second signal calls
+        `stop(now=True)`. This works only in the main thread.
+
+        With `until_idle=True`, also return when no job is ready or running. The worker does not
+        wait for jobs that are due later.
         """
         with handle_signals(self._on_signal) if signals else nullcontext():
-            # A transaction may be open in each thread, beside what the worker itself says.
+            # Every handler thread may have a job transaction open at the same time.
             transactions = self._client._twin(self._concurrency)
             dispatcher = self._start(
                 partial(ThreadRunner, self._concurrency, self._consumers),
@@ -243,13 +265,13 @@ class Worker(_Worker):
 
 
 class AsyncWorker(_Worker):
-    """`Worker` for handlers that are coroutines: at most `concurrency` of them at once.
+    """A `Worker` for coroutine handlers, of which at most `concurrency` run at a time.
 
-    They run in the event loop that awaits `run`. The conversation with the database does not: it
-    has threads of its own, so that a handler which holds the loop up costs no lease. A handler
-    whose lease is lost, or which is not finished when the worker ends, is cancelled.
+    Handlers run in the event loop that awaits `run`. Claims, renewals and acks run in separate
+    threads, so a handler that blocks the loop does not cause leases to expire. A handler is
+    cancelled if its lease is lost or if it is unfinished when the worker stops.
 
-    All else is as in `Worker`, whose options these are.
+    See `Worker` for the options.
     """
 
     def __init__(
@@ -267,7 +289,7 @@ class AsyncWorker(_Worker):
         schedules: Iterable[Schedule] = (),
     ) -> None:
         if not isinstance(client, AsyncClient):
-            raise TypeError(f"an AsyncWorker needs an AsyncClient, not {type(client).__name__}")
+            raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")
         self._async_client = client
         super().__init__(
             client._blocking(),
@@ -283,9 +305,10 @@ class AsyncWorker(_Worker):
         )
 
     async def run(self, *, signals: bool = False, until_idle: bool = False) -> Report:
-        """Work until `stop`; if this is cancelled, as after `stop(now=True)`.
+        """Process jobs until `stop` is called, and return the report.
 
-        `signals` and `until_idle` as in `Worker.run`.
+        Cancelling this coroutine has the effect of `stop(now=True)`. See `Worker.run` for `signals`
+        and `until_idle`.
         """
         with handle_signals_in_loop(self._on_signal) if signals else nullcontext():
             transactions = self._async_client._twin(self._concurrency)
@@ -301,7 +324,7 @@ class AsyncWorker(_Worker):
         return self.report
 
     async def _wait_for_dispatcher(self, running: asyncio.Future[None]) -> None:
-        """Wait for the dispatcher, however often that is cancelled."""
+        """Wait for the dispatcher to exit, and defer any cancellation until it has."""
         cancelled: asyncio.CancelledError | None = None
         while not running.done():
             try:
