@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from datetime import timedelta
 from typing import Any
 
-from pgq_sql import (
-    AsyncClient,
-    AsyncWorker,
-    Report,
-)
+from pgq_sql import AsyncClient, AsyncWorker, Report
 
 EFFECTS = "select coalesce(array_agg(n order by n), '{}') from effects"
 
 ERRORS = "select last_error from pgq_sql.all_jobs order by job_id"
-
-NOW = timedelta(0)
 
 
 def run_async(database: str, handlers: dict[str, Any], **options: Any) -> Report:

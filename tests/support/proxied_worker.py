@@ -33,6 +33,10 @@ PATIENCE = 60.0
 EFFECT = "insert into effects select %s"
 
 both = pytest.mark.parametrize("kind", ["sync", "async"])
+async_in_lab = pytest.mark.parametrize(
+    "kind", ["sync", pytest.param("async", marks=pytest.mark.slow)]
+)
+"""Like `both`, for tests of the dispatcher and its threads, which the two workers share."""
 
 
 class Work:
@@ -50,14 +54,14 @@ class Work:
         self.go = threading.Event()
         self.go.set()
         self.jobs: list[AnyJob] = []
-        self.told: list[AnyJob] = []
+        self.lost: list[AnyJob] = []
         """Those that it was told were lost, while it waited."""
 
     def sync(self, job: RunningJob) -> object:
         self.jobs.append(job)
         while not self.go.wait(0.01):
             if job.lost.is_set():
-                self.told.append(job)
+                self.lost.append(job)
                 return None
         if self._transaction:
             with job.transaction() as conn:
@@ -70,7 +74,7 @@ class Work:
             while not self.go.is_set():
                 await asyncio.sleep(0.01)
         except asyncio.CancelledError:
-            self.told.append(job)
+            self.lost.append(job)
             raise
         if self._transaction:
             async with job.transaction() as conn:
@@ -88,7 +92,7 @@ class Work:
 
 
 @dataclass
-class AtWork:
+class RunningWorker:
     """A worker in a thread of its own."""
 
     worker: Worker | AsyncWorker
@@ -110,7 +114,7 @@ class AtWork:
 @contextmanager
 def at_work(
     kind: str, dsn: str, work: Work, *, timeout: timedelta | None = None, **options: Any
-) -> Iterator[AtWork]:
+) -> Iterator[RunningWorker]:
     """Run a worker of that kind on the queue q; in the end stop it, and raise what it raised.
 
     `timeout` is the handler's.
@@ -133,7 +137,7 @@ def at_work(
 
     with ThreadPoolExecutor(1) as executor:
         end = executor.submit(run_threads if kind == "sync" else lambda: asyncio.run(run_loop()))
-        running = AtWork(made.result(PATIENCE), end)
+        running = RunningWorker(made.result(PATIENCE), end)
         try:
             yield running
         finally:
@@ -142,7 +146,7 @@ def at_work(
 
 
 @contextmanager
-def mended(proxy: Proxy) -> Iterator[None]:
+def restoring(proxy: Proxy) -> Iterator[None]:
     """In the end make the line good again, so that the worker can end, whatever holds it up."""
     try:
         yield
@@ -159,7 +163,7 @@ def all_done(conn: Connection) -> None:
 
 def effects(conn: Connection) -> Counter[int]:
     """How often each job had its effect."""
-    return Counter(int(str(job_id)) for (job_id,) in _rows(conn, "select job_id from effects"))
+    return Counter(int(str(job_id)) for (job_id,) in _rows(conn, "select * from effects"))
 
 
 def _rows(conn: Connection, query: Any) -> list[tuple[object, ...]]:

@@ -39,20 +39,20 @@ class Case:
     """What a handler does, and what must come of it."""
 
     act: Callable[[], object]
-    says: tuple[str, ...]
+    expected_text: tuple[str, ...]
     ends: Ends = "retry"
 
 
 CASES: dict[str, Case] = {}
 
 
-def case(*says: str, ends: Ends = "retry") -> Callable[[Act], Act]:
+def case(*expected_text: str, ends: Ends = "retry") -> Callable[[Act], Act]:
     """Make a case of a function."""
 
     def add(act: Act) -> Act:
         name = act.__name__.strip("_")
         assert name not in CASES
-        CASES[name] = Case(act, says, ends)
+        CASES[name] = Case(act, expected_text, ends)
         return act
 
     return add
@@ -98,9 +98,9 @@ TYPES: dict[str, tuple[Callable[[str], BaseException], str, Any]] = {
     "Retry": (lambda text: Retry(HOUR, text), "", "retry"),
     "DeadLetter": (DeadLetter, "", "dead_letter"),
 }
-for kind, (make, says, ends) in TYPES.items():
+for kind, (make, expected_text, ends) in TYPES.items():
     for title, text in TEXTS.items():
-        CASES[f"{kind} of {title}"] = Case(raising(make(text)), (says,), ends)
+        CASES[f"{kind} of {title}"] = Case(raising(make(text)), (expected_text,), ends)
 
 # All that Python has
 
@@ -220,9 +220,9 @@ for name in ("__class__", "__cause__", "__context__", "__traceback__", "__notes_
     }.items():
         CASES[f"{name} {title}"] = Case(raising(hostile("Odd", **{name: value})), ("Odd",))
 
-for wish in (Retry, DeadLetter, Snooze):
-    CASES[f"disguised as {wish.__name__}"] = Case(
-        raising(hostile("Disguised", __class__=wish)), (), "any"
+for control in (Retry, DeadLetter, Snooze):
+    CASES[f"disguised as {control.__name__}"] = Case(
+        raising(hostile("Disguised", __class__=control)), (), "any"
     )
 
 

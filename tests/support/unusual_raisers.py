@@ -1,15 +1,11 @@
 """Odd ways to raise, and odd wishes: added to the cases of `odd_exceptions`."""
 
-from __future__ import annotations
-
 import _thread
 import itertools
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Iterator
 from datetime import timedelta
-from typing import Any
 
 from pgq_sql import DeadLetter, Retry, Snooze
 from pgq_sql.worker._settlements import MAX_DELAY
@@ -28,8 +24,8 @@ from support.unusual_exceptions import (
 # Groups
 
 
-def nested(depth: int) -> BaseException:
-    error: Any = ValueError("innermost")
+def nested(depth):
+    error = ValueError("innermost")
     for _ in range(depth):
         error = ExceptionGroup("group", [error])
     assert isinstance(error, BaseException)
@@ -56,15 +52,15 @@ CASES["group of wishes"] = Case(
 COUNT = itertools.count()
 
 
-def code(filename: str = "", name: str = "odd", **variables: Any) -> Callable[[], object]:
+def code(filename="", name="odd", **variables):
     """A function that fails, from a file that isn't there."""
     # Python looks for the source by the file's name, and remembers what it found.
     filename = filename or f"odd{next(COUNT)}.py"
-    space: dict[str, Any] = {"__name__": "odd", **variables}
+    space = {"__name__": "odd", **variables}
     exec("def odd():\n  raise ValueError('odd')", space)
     odd = space["odd"]
     odd.__code__ = odd.__code__.replace(co_filename=filename, co_name=name)
-    return odd  # type: ignore[no-any-return]
+    return odd
 
 
 class HostileLoader:
@@ -89,13 +85,13 @@ for title, act in {
 
 
 @case("RecursionError")
-def _recursion() -> object:
+def _recursion():
     return endless()
 
 
 @case("ValueError", "deep")
-def _deep() -> None:
-    def fall(depth: int) -> None:
+def _deep():
+    def fall(depth):
         if not depth:
             raise ValueError("deep")
         fall(depth - 1)
@@ -104,12 +100,12 @@ def _deep() -> None:
 
 
 @case("SyntaxError")
-def _syntax() -> None:
+def _syntax():
     raise SyntaxError("odd", ("\0", -5, 10**9, "\ud800", None, None))
 
 
 @case("SyntaxError")
-def _syntax_of_a_text() -> object:
+def _syntax_of_a_text():
     return compile("(" * 500, "\udcff", "exec")
 
 
@@ -117,78 +113,78 @@ def _syntax_of_a_text() -> object:
 
 
 @case("SystemExit", "3")
-def _sys_exit() -> None:
+def _sys_exit():
     sys.exit(3)
 
 
 @case("SystemExit")
-def _sys_exit_hostile() -> None:
-    sys.exit(hostile("Mute", __str__=endless))  # type: ignore[arg-type]
+def _sys_exit_hostile():
+    sys.exit(hostile("Mute", __str__=endless))
 
 
 @case("SystemExit")
-def _thread_exit() -> None:
+def _thread_exit():
     _thread.exit()
 
 
 @case("TypeError")
-def _not_an_exception() -> None:
-    raise 42  # type: ignore[misc]  # noqa: B016
+def _not_an_exception():
+    raise 42  # noqa: B016
 
 
 @case("OSError")
-def _file_name_of_bytes() -> None:
+def _file_name_of_bytes():
     raise OSError(2, None, b"\xff\x00", None, b"\xfe")
 
 
 @case("FileNotFoundError")
-def _no_such_file() -> object:
+def _no_such_file():
     return open(b"/nowhere/\xff")
 
 
 @case("StopAsyncIteration")
-def _generator_of_errors() -> None:
-    def generate() -> Iterator[int]:
+def _generator_of_errors():
+    def generate():
         yield 1
 
-    generate().throw(StopAsyncIteration)  # type: ignore[attr-defined]
+    generate().throw(StopAsyncIteration)
 
 
 @case("ValueError")
-def _not_picklable() -> None:
+def _not_picklable():
     raise ValueError(threading.Lock(), lambda: 1, sys._getframe())
 
 
 @case("ValueError")
-def _many_arguments() -> None:
+def _many_arguments():
     raise ValueError(*range(100_000))
 
 
 @case("ValueError", "odd")
-def _without_traceback() -> None:
+def _without_traceback():
     raise ValueError("odd").with_traceback(None)
 
 
 @case("ValueError", "odd")
-def _notes() -> None:
+def _notes():
     error = ValueError("odd")
     error.add_note("\0\ud800" * MEGA)
     raise error
 
 
 @case("AttributeError")
-def _attribute_error() -> object:
-    return traceback.TracebackException.nowhere  # type: ignore[attr-defined]
+def _attribute_error():
+    return traceback.TracebackException.nowhere
 
 
 # Wishes that cannot be granted as they are
 
-DELAYS: dict[str, Any] = {
+DELAYS = {
     "nothing": timedelta(0),
     "the least": timedelta(microseconds=1),
     "the most": MAX_DELAY,
 }
-WRONG: dict[str, Any] = {
+WRONG = {
     "a text": "soon",
     "a number": 5,
     "negative": timedelta(seconds=-1),
@@ -198,9 +194,9 @@ WRONG: dict[str, Any] = {
 }
 
 
-def late(error: BaseException, delay: Any) -> BaseException:
+def late(error, delay):
     """Its delay is changed when nobody looks."""
-    error.delay = delay  # type: ignore[attr-defined]
+    error.delay = delay
     return error
 
 
@@ -208,38 +204,38 @@ for title, delay in DELAYS.items():
     CASES[f"Retry after {title}"] = Case(raising(Retry(delay, "why")), (), "any")
     CASES[f"Snooze for {title}"] = Case(raising(Snooze(delay)), (), "any")
 for title, delay in WRONG.items():
-    CASES[f"Retry made with {title}"] = Case(lambda delay=delay: Retry(delay), ())  # type: ignore[misc]
-    CASES[f"Snooze made with {title}"] = Case(lambda delay=delay: Snooze(delay), ())  # type: ignore[misc]
+    CASES[f"Retry made with {title}"] = Case(lambda delay=delay: Retry(delay), ())
+    CASES[f"Snooze made with {title}"] = Case(lambda delay=delay: Snooze(delay), ())
     CASES[f"Retry changed to {title}"] = Case(raising(late(Retry(), delay)), ())
     CASES[f"Snooze changed to {title}"] = Case(raising(late(Snooze(HOUR), delay)), (), "any")
 CASES["Snooze changed to None"] = Case(raising(late(Snooze(HOUR), None)), (), "any")
 
-for wish in (Retry, DeadLetter, Snooze):
-    forgetful: Any = type("Forgetful", (wish,), {"__init__": lambda *_: None})
-    CASES[f"forgetful {wish.__name__}"] = Case(raising(forgetful("odd")), (), "any")
+for control in (Retry, DeadLetter, Snooze):
+    forgetful = type("Forgetful", (control,), {"__init__": lambda *_: None})
+    CASES[f"forgetful {control.__name__}"] = Case(raising(forgetful("odd")), (), "any")
     for title, reason in {
         "None": None,
         "a number": 42,
         "bytes": b"\xff",
         "a class": object,
     }.items():
-        odd = wish(HOUR)  # type: ignore[arg-type]
+        odd = control(HOUR)
         odd.args = (reason,)
-        CASES[f"{wish.__name__} because of {title}"] = Case(raising(odd), (), "any")
+        CASES[f"{control.__name__} because of {title}"] = Case(raising(odd), (), "any")
 
 
 @case("TypeError")
-def _a_class_that_wants_arguments() -> None:
-    raise Snooze  # type: ignore[call-arg]
+def _a_class_that_wants_arguments():
+    raise Snooze
 
 
 @case(ends="dead_letter")
-def _a_class_that_wants_none() -> None:
+def _a_class_that_wants_none():
     raise DeadLetter
 
 
 @case("why")
-def _a_wish_in_the_course_of_an_error() -> None:
+def _a_wish_in_the_course_of_an_error():
     try:
         raise KeyboardInterrupt
     except KeyboardInterrupt:

@@ -7,13 +7,19 @@ import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
+from datetime import timedelta
 from typing import Any
+
+import psycopg
 
 from pgq_sql import Client, Job, Report, RunningJob, Worker
 from support.servers import Connection, wait_until
 
 PATIENCE = 20.0
 """Seconds after which a condition has failed; nothing takes nearly that long."""
+NEVER = 1000.0
+"""An interval, in seconds, that does not elapse during a test."""
+SECOND = timedelta(seconds=1)
 
 
 @contextmanager
@@ -87,6 +93,11 @@ def kill(conn: Connection) -> int:
             " where datname = current_database() and application_name = 'pgq_sql'"
         ).fetchall()
     )
+
+
+def unreachable(*_args, **_kwargs):
+    """Stand in for a database call during an outage."""
+    raise psycopg.OperationalError("simulated outage")
 
 
 def messages(records: list[logging.LogRecord], level: int) -> list[str]:

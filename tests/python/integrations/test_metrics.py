@@ -1,7 +1,5 @@
 """pgq_sql.metrics: what a scrape tells."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os
@@ -12,13 +10,10 @@ import subprocess
 import sys
 import threading
 import urllib.request
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
-from pathlib import Path
-from typing import Any
 from unittest.mock import Mock
 
 import pytest
@@ -28,38 +23,24 @@ from psycopg.conninfo import make_conninfo
 
 from pgq_sql import (
     AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
-    Batch,
     BatchConsumer,
     Client,
     DeadLetter,
-    RunningJob,
     Snooze,
     Worker,
 )
 from pgq_sql.client._sync.connections import open_connection
 from pgq_sql.metrics import JOB_SECONDS, QueueMetrics, WorkerMetrics, timed
 from pgq_sql.testing import drain
-from support.fixtures import AsRole
-from support.servers import ROOT, Connection, wait_for_lock, wait_until
-from support.workers import Record
+from support.servers import ROOT, wait_for_lock, wait_until
+from support.workers import PATIENCE, Record
 
 GUIDE = ROOT / "docs" / "howto" / "observe.md"
 HOUR = timedelta(hours=1)
-# Seconds after which a condition has failed; nothing takes nearly that long.
-PATIENCE = 60.0
-NOWHERE = "postgresql://127.0.0.1:1/x?connect_timeout=2"
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-def registry(*collectors: Any) -> CollectorRegistry:
+def registry(*collectors):
     """As a process's own one, but for one test."""
     made = CollectorRegistry(auto_describe=True)
     for collector in collectors:
@@ -67,9 +48,9 @@ def registry(*collectors: Any) -> CollectorRegistry:
     return made
 
 
-def scraped(scrape: CollectorRegistry) -> dict[str, float]:
+def scraped(scrape):
     """The samples of a scrape, read back from its text: `name{label}` and value."""
-    samples: dict[str, float] = {}
+    samples = {}
     for family in text_string_to_metric_families(generate_latest(scrape).decode()):
         for one in family.samples:
             labels = ",".join(f"{name}={value}" for name, value in one.labels.items())
@@ -77,7 +58,7 @@ def scraped(scrape: CollectorRegistry) -> dict[str, float]:
     return samples
 
 
-def timings(queue: str) -> dict[str, float]:
+def timings(queue):
     """What has been measured of a queue's handlers."""
     return {
         name.removeprefix("pgq_job_seconds_").replace(f"queue={queue}", ""): value
@@ -87,7 +68,7 @@ def timings(queue: str) -> dict[str, float]:
 
 
 class TestQueues:
-    def test_all_states(self, client: Client) -> None:
+    def test_all_states(self, client):
         client.create_queue("empty")
         client.pause_queue("empty")
         client.enqueue_many("q", ["runs", "dies"], priorities=[9, 9])
@@ -122,15 +103,13 @@ class TestQueues:
             "pgq_paused{queue=empty}": 1,
         }
 
-    def test_a_number_that_is_a_lower_limit(self, client: Client) -> None:
+    def test_a_number_that_is_a_lower_limit(self, client):
         client.enqueue_many("q", 10_001 * [None])
         samples = scraped(registry(QueueMetrics(client)))
         assert samples["pgq_jobs_exact{queue=q}"] == 0
         assert samples["pgq_jobs{queue=q,state=ready}"] == 10_000
 
-    def test_one_statement_whatever_the_number_of_queues(
-        self, client: Client, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_one_statement_whatever_the_number_of_queues(self, client, monkeypatch):
         for number in range(20):
             client.create_queue(f"q{number}")
         run = Mock(side_effect=client._run)
@@ -139,20 +118,20 @@ class TestQueues:
         assert len([name for name in samples if "paused" in name]) == 21
         run.assert_called_once()
 
-    def test_an_observer_may(self, as_role: AsRole) -> None:
+    def test_an_observer_may(self, as_role):
         observer = as_role("observer").info
         dsn = make_conninfo(observer.dsn, password=observer.password)
         with Client(dsn) as eyes:
             assert scraped(registry(QueueMetrics(eyes)))["pgq_up"] == 1
 
-    def test_another_schema(self, empty_database: str) -> None:
+    def test_another_schema(self, empty_database):
         """Nothing is there yet: that is no reason for an exception either."""
         with Client(empty_database, schema='odd "%s"') as client:
             assert scraped(registry(QueueMetrics(client))) == {"pgq_up": 0}
 
-    def test_database_away(self, caplog: pytest.LogCaptureFixture) -> None:
+    def test_database_away(self, tmp_path, caplog):
         caplog.set_level(logging.DEBUG, "pgq_sql")
-        with Client(NOWHERE) as client:
+        with Client(f"host={tmp_path}") as client:
             scrape = registry(QueueMetrics(client))
             assert not caplog.records  # to register asks nothing of the database
             for _ in range(3):
@@ -161,11 +140,11 @@ class TestQueues:
         levels = [(record.name, record.levelname) for record in caplog.records]
         assert levels == [("pgq_sql.metrics", "WARNING")] + 3 * [("pgq_sql.metrics", "DEBUG")]
 
-    def test_database_comes_back(self, client: Client, admin: Connection) -> None:
+    def test_database_comes_back(self, tmp_path, client, admin):
         scrape = registry(QueueMetrics(client))
         assert scraped(scrape)["pgq_up"] == 1
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(client._source, "_connect", partial(open_connection, NOWHERE))
+            patch.setattr(client._source, "_connect", partial(open_connection, f"host={tmp_path}"))
             admin.execute(
                 "select pg_terminate_backend(pid, 10000) from pg_stat_activity"
                 " where datname = current_database() and application_name = 'pgq_sql'"
@@ -173,7 +152,7 @@ class TestQueues:
             assert scraped(scrape) == {"pgq_up": 0}
         assert scraped(scrape)["pgq_up"] == 1
 
-    def test_waits_for_no_work(self, client: Client, connect: Any) -> None:
+    def test_waits_for_no_work(self, client, connect):
         """Nothing that producers, consumers and an admin do at a queue holds a scrape up."""
         with connect(autocommit=False) as busy, ThreadPoolExecutor(1) as other:
             client.enqueue("q", conn=busy)
@@ -187,25 +166,25 @@ class TestQueues:
                 busy.rollback()
                 end.result(PATIENCE)
 
-    def test_scrapes_at_once(self, client: Client) -> None:
+    def test_scrapes_at_once(self, client):
         scrape = registry(QueueMetrics(client))
         with ThreadPoolExecutor(20) as pool:
             assert all(one["pgq_up"] == 1 for one in pool.map(lambda _: scraped(scrape), range(20)))
 
-    def test_needs_a_client_for_threads(self, database: str) -> None:
-        wrong: Any = AsyncClient(database)
+    def test_needs_a_client_for_threads(self, database):
+        wrong = AsyncClient(database)
         with pytest.raises(TypeError, match="not AsyncClient"):
             QueueMetrics(wrong)
 
-    def test_names_are_known_before_a_scrape(self) -> None:
-        scrape = registry(QueueMetrics(Client(NOWHERE)))
+    def test_names_are_known_before_a_scrape(self, tmp_path):
+        scrape = registry(QueueMetrics(Client(f"host={tmp_path}")))
         with pytest.raises(ValueError, match="pgq_jobs"):
-            scrape.register(QueueMetrics(Client(NOWHERE)))
+            scrape.register(QueueMetrics(Client(f"host={tmp_path}")))
 
 
 class TestWorkers:
-    def test_outcomes(self, client: Client) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_outcomes(self, client):
+        def handle(job):
             match job.payload:
                 case "dead":
                     raise DeadLetter
@@ -232,11 +211,11 @@ class TestWorkers:
             "pgq_worker_jobs_total{outcome=lost}": 0,
         }
 
-    def test_an_async_one(self, database: str) -> None:
-        async def handle(job: AsyncRunningJob) -> None:
+    def test_an_async_one(self, database):
+        async def handle(job):
             await asyncio.sleep(0)
 
-        async def main() -> dict[str, float]:
+        async def main():
             async with AsyncClient(database) as client:
                 await client.create_queue("q")
                 await client.enqueue("q")
@@ -248,9 +227,9 @@ class TestWorkers:
 
 
 class TestTimed:
-    def test_each_run(self, client: Client) -> None:
+    def test_each_run(self, client):
         @timed
-        def handle(job: RunningJob) -> int:
+        def handle(job):
             if job.attempt == 1:
                 raise ValueError
             return 7
@@ -260,7 +239,7 @@ class TestTimed:
         assert drain(client, {"again": handle}).acked == 1
         assert timings("again")["count{}"] == 2
 
-    def test_how_long(self, client: Client) -> None:
+    def test_how_long(self, client):
         client.create_queue("slow")
         client.enqueue("slow")
         drain(client, {"slow": timed(lambda _: threading.Event().wait(0.2))})
@@ -269,11 +248,11 @@ class TestTimed:
         assert measured["bucket{le=0.1,}"] == 0
         assert measured["bucket{le=+Inf,}"] == measured["count{}"] == 1
 
-    def test_a_coroutine(self, database: str) -> None:
-        async def handle(job: AsyncRunningJob) -> None:
+    def test_a_coroutine(self, database):
+        async def handle(job):
             await asyncio.sleep(0.1)
 
-        async def main() -> None:
+        async def main():
             async with AsyncClient(database) as client:
                 await client.create_queue("later")
                 await client.enqueue_many("later", [1, 2])
@@ -284,11 +263,11 @@ class TestTimed:
         assert measured["count{}"] == 2
         assert measured["sum{}"] >= 0.2  # awaited, and not only called
 
-    def test_a_batch_is_one_run(self, client: Client) -> None:
+    def test_a_batch_is_one_run(self, client):
         client.create_queue("batch")
         client.enqueue_many("batch", [1, 2, 3])
 
-        def handle(batch: Batch) -> None:
+        def handle(batch):
             assert len(batch) == 3
 
         consumer = BatchConsumer(timed(handle), size=3)
@@ -296,7 +275,7 @@ class TestTimed:
         assert timings("batch")["count{}"] == 1
 
 
-def test_the_guides_example(client: Client, database: str, tmp_path: Path) -> None:
+def test_the_guides_example(client, database, tmp_path):
     """A worker in a process of its own, and what it tells: just what the guide lists."""
     text = GUIDE.read_text()
     (example,) = re.findall(r"^```python\n# work.py\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
@@ -305,9 +284,9 @@ def test_the_guides_example(client: Client, database: str, tmp_path: Path) -> No
     (tmp_path / "work.py").write_text(example.replace("9464", str(port)))
     client.create_queue("emails")
     client.enqueue("emails", {"to": "ada"})
-    told: set[str] = set()
+    told = set()
 
-    def acked() -> bool:
+    def acked():
         with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}") as answer:
             families = list(text_string_to_metric_families(answer.read().decode()))
             told.update(

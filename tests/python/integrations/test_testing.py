@@ -1,10 +1,6 @@
 """pgq_sql.testing: asking what is enqueued."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 
@@ -14,15 +10,8 @@ from pgq_sql.testing import _asserts, assert_enqueued, assert_not_enqueued, enqu
 HOUR = timedelta(hours=1)
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
 class TestEnqueued:
-    def test_all_live_jobs(self, client: Client) -> None:
+    def test_all_live_jobs(self, client):
         client.create_queue("other", keep_done=HOUR)
         client.enqueue_many("q", ["running", "later"], delays=[None, HOUR])
         client.claim("q", "me")
@@ -36,19 +25,19 @@ class TestEnqueued:
         assert [job.payload for job in enqueued(client, state="dead")] == ["dead"]
         assert [job.payload for job in enqueued(client, "other", state="done")] == ["done"]
 
-    def test_payload_is_the_whole(self, client: Client) -> None:
+    def test_payload_is_the_whole(self, client):
         client.enqueue_many("q", [{"to": "ada"}, {"to": "ada", "cc": "bob"}])
         assert [job.job_id for job in enqueued(client, payload={"to": "ada"})] == [1]
         assert [job.job_id for job in enqueued(client, payload_has={"to": "ada"})] == [1, 2]
         assert enqueued(client, payload={"to": "ada"}, payload_has={"cc": "bob"}) == []
         assert enqueued(client, payload={}) == []
 
-    def test_numbers_and_truth_are_not_the_same(self, client: Client) -> None:
+    def test_numbers_and_truth_are_not_the_same(self, client):
         client.enqueue_many("q", [{"n": 1}, {"n": True}])
         assert [job.job_id for job in enqueued(client, payload={"n": 1.0})] == [1]
         assert [job.job_id for job in enqueued(client, payload={"n": True})] == [2]
 
-    def test_payload_takes_the_way_of_the_job(self, database: str, client: Client) -> None:
+    def test_payload_takes_the_way_of_the_job(self, database, client):
         with pytest.raises(InvalidJson):
             enqueued(client, payload={"at": datetime.now(UTC)})
         with Client(database, dumps=lambda value: f'{{"packed": "{value}"}}') as own:
@@ -56,18 +45,18 @@ class TestEnqueued:
             assert len(enqueued(own, payload=HOUR)) == 1
             assert enqueued(own, payload=2 * HOUR) == []
 
-    def test_all_pages(self, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(_asserts, "PAGE", 2)
+    def test_all_pages(self, client, monkeypatch):
+        monkeypatch.setattr(_asserts, "PAGE_SIZE", 2)
         client.enqueue_many("q", [1, 2, 3, 4, 5])
         assert [job.payload for job in enqueued(client, "q")] == [1, 2, 3, 4, 5]
 
-    def test_no_such_queue(self, client: Client) -> None:
+    def test_no_such_queue(self, client):
         with pytest.raises(QueueNotFound):
             enqueued(client, "unknown")
 
 
 class TestAsserts:
-    def test_answers_what_is_there(self, client: Client) -> None:
+    def test_answers_what_is_there(self, client):
         client.enqueue_many("q", [{"n": 1}, {"n": 2}, {"n": 1}])
         assert [job.job_id for job in assert_enqueued(client, "q", payload={"n": 1})] == [1, 3]
         assert len(assert_enqueued(client, "q", payload={"n": 1}, n=2)) == 2
@@ -76,7 +65,7 @@ class TestAsserts:
         assert_not_enqueued(client, "q", payload={"n": 3})
         assert_not_enqueued(client, "q", payload={"n": 1}, state="scheduled")
 
-    def test_says_what_is_there_instead(self, client: Client) -> None:
+    def test_says_what_is_there_instead(self, client):
         client.create_queue("other")
         run_at = datetime(2100, 1, 2, 3, 4, 5, tzinfo=UTC)
         client.enqueue("q", {"to": "eve"})
@@ -88,19 +77,19 @@ class TestAsserts:
             assert_enqueued(client, "q", payload={"to": "ada"})
         assert str(caught.value).splitlines() == [
             'expected a job in q with payload {"to": "ada"}, found none',
-            "there are:",
+            "jobs in the database:",
             '  job 1 in q, dead (unknown): {"to": "eve"}',
             '  job 2 in q, ready: {"to": "bob"}',
             '  job 3 in other, scheduled for 2100-01-02 03:04:05Z: {"to": "ada"}',
         ]
 
-    def test_says_which_there_are_too_many(self, client: Client) -> None:
+    def test_says_which_there_are_too_many(self, client):
         client.enqueue_many("q", [1, 2])
         with pytest.raises(AssertionError) as caught:
             assert_not_enqueued(client, "q", payload=2, state="ready")
         assert str(caught.value).splitlines() == [
             "expected no ready jobs in q with payload 2, found 1",
-            "there are:",
+            "jobs in the database:",
             "  job 1 in q, ready: 1",
             "* job 2 in q, ready: 2",
         ]
@@ -114,17 +103,17 @@ class TestAsserts:
             ({"payload_has": {"a": 1}}, 'expected a job whose payload has {"a": 1}, found none'),
         ],
     )
-    def test_words(self, client: Client, given: dict[str, Any], told: str) -> None:
+    def test_words(self, client, given, told):
         with pytest.raises(AssertionError) as caught:
             assert_enqueued(client, **given)
-        assert str(caught.value) == f"{told}\nthere are no jobs at all"
+        assert str(caught.value) == f"{told}\nthe database has no jobs"
 
-    def test_does_not_flood(self, client: Client) -> None:
+    def test_does_not_flood(self, client):
         client.enqueue_many("q", ["x" * 1000] * 30)
         with pytest.raises(AssertionError) as caught:
             assert_enqueued(client, "q", n=31)
         lines = str(caught.value).splitlines()
         assert lines[0] == "expected 31 jobs in q, found 30"
-        assert len(lines) == 2 + _asserts.MOST_LISTED + 1
+        assert len(lines) == 2 + _asserts.MAX_LISTED + 1
         assert lines[-1] == "  and more"
         assert max(map(len, lines)) < 300

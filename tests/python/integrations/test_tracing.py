@@ -1,14 +1,10 @@
 """pgq_sql.tracing: the spans of enqueues, and what goes with the jobs."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator
 from datetime import timedelta
-from typing import Any
 
 import psycopg
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from opentelemetry import baggage, context, trace
 from opentelemetry.sdk.trace import TracerProvider
@@ -20,26 +16,26 @@ from opentelemetry.trace import SpanKind, StatusCode
 from pgq_sql import Client, InvalidArgument, QueueNotFound, tracing
 from pgq_sql.testing import drain
 from pgq_sql.tracing import TracedClient, traced
-from support.spans import Spans, attributes, carried, ids, links, recording
+from support.spans import attributes, carried, ids, links, recording
 
 VALID = f"00-{'1a' * 16}-{'2b' * 8}-01"
 
 
 @pytest.fixture
-def spans(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spans]:
+def spans(monkeypatch):
     with recording(monkeypatch) as spans:
         yield spans
 
 
 @pytest.fixture
-def client(database: str, spans: Spans) -> Iterator[TracedClient]:
+def client(database, spans):
     with TracedClient(database) as client:
         client.create_queue("emails", retry_delay=timedelta(0))
         yield client
 
 
 class TestEnqueue:
-    def test_one(self, client: TracedClient, spans: Spans) -> None:
+    def test_one(self, client, spans):
         answer = client.enqueue("emails", {"to": "ada"})
         span = spans.one("send emails")
         assert span.kind == SpanKind.PRODUCER
@@ -56,13 +52,13 @@ class TestEnqueue:
         assert carried(job) == ids(span)
         assert links(span) == []
 
-    def test_no_other_call_is_a_span(self, client: TracedClient, spans: Spans) -> None:
+    def test_no_other_call_is_a_span(self, client, spans):
         client.enqueue("emails")
         (job,) = client.claim("emails", "me")
         client.ack(job.job_id, job.token)
         assert len(spans.all()) == 1
 
-    def test_many(self, client: TracedClient, spans: Spans) -> None:
+    def test_many(self, client, spans):
         client.enqueue_many("emails", [1, 2], headers=[None, {"tenant": 7}])
         span = spans.one("send emails")
         assert span.kind == SpanKind.PRODUCER
@@ -74,15 +70,13 @@ class TestEnqueue:
         assert second.headers["tenant"] == 7
 
     @pytest.mark.parametrize("payloads", [[], [None], list(range(3))])
-    def test_many_without_headers(
-        self, client: TracedClient, spans: Spans, payloads: list[object]
-    ) -> None:
+    def test_many_without_headers(self, client, spans, payloads):
         assert len(client.enqueue_many("emails", payloads)) == len(payloads)
         assert [carried(job) for job in client.claim("emails", "me", 9)] == len(payloads) * [
             ids(spans.one("send emails"))
         ]
 
-    def test_publish(self, client: TracedClient, spans: Spans) -> None:
+    def test_publish(self, client, spans):
         client.create_queue("audit")
         for queue in ("emails", "audit"):
             client.subscribe("orders.*", queue)
@@ -93,16 +87,14 @@ class TestEnqueue:
             (job,) = client.claim(queue, "me")
             assert carried(job) == ids(span)
 
-    def test_headers_are_kept(self, client: TracedClient) -> None:
+    def test_headers_are_kept(self, client):
         own = {"tenant": 7, "traceparent": "nonsense"}
         client.enqueue("emails", headers=own)
         (job,) = client.claim("emails", "me")
         assert job.headers == own
         assert own == {"tenant": 7, "traceparent": "nonsense"}
 
-    def test_a_context_of_the_callers_is_kept_and_linked(
-        self, client: TracedClient, spans: Spans
-    ) -> None:
+    def test_a_context_of_the_callers_is_kept_and_linked(self, client, spans):
         own = {"traceparent": VALID}
         client.enqueue("emails", headers=own)
         client.enqueue_many("emails", [1, 2], headers=[own, None])
@@ -112,27 +104,25 @@ class TestEnqueue:
         assert links(single) == links(many) == [(int("1a" * 16, 16), int("2b" * 8, 16))]
         assert carried(three) == ids(many)
 
-    def test_baggage_travels(self, client: TracedClient) -> None:
+    def test_baggage_travels(self, client):
         token = context.attach(baggage.set_baggage("tenant", "seven"))
         try:
             client.enqueue("emails")
         finally:
             context.detach(token)
-        seen: list[object] = []
+        seen = []
         drain(client, {"emails": traced(lambda _: seen.append(baggage.get_baggage("tenant")))})
         assert seen == ["seven"]
         assert baggage.get_baggage("tenant") is None
 
-    def test_the_jobs_key_was_there(self, client: TracedClient, spans: Spans) -> None:
+    def test_the_jobs_key_was_there(self, client, spans):
         first = client.enqueue("emails", dedup_key="k")
         client.enqueue("emails", dedup_key="k")
         _, second = spans.named("send emails")
         assert attributes(second)["messaging.pgq_sql.outcome"] == "existing"
         assert attributes(second)[conventions.MESSAGING_MESSAGE_ID] == str(first.job_id)
 
-    def test_in_the_callers_transaction(
-        self, client: TracedClient, spans: Spans, database: str
-    ) -> None:
+    def test_in_the_callers_transaction(self, client, spans, database):
         with psycopg.connect(database) as conn:
             client.enqueue("emails", "kept", conn=conn)
             conn.commit()
@@ -141,7 +131,7 @@ class TestEnqueue:
         (job,) = client.claim("emails", "me", 9)
         assert carried(job) == ids(spans.named("send emails")[0])
 
-    def test_a_refusal_is_an_error(self, client: TracedClient, spans: Spans) -> None:
+    def test_a_refusal_is_an_error(self, client, spans):
         with pytest.raises(QueueNotFound):
             client.enqueue("nowhere")
         span = spans.one("send nowhere")
@@ -153,10 +143,8 @@ class TestEnqueue:
         ("payloads", "headers"),
         [(5, None), ([1], 5), ([1], "x"), ([1], [5]), ([1, 2], [None]), ("x", None)],
     )
-    def test_what_is_wrong_is_refused_as_without_traces(
-        self, client: TracedClient, database: str, payloads: Any, headers: Any
-    ) -> None:
-        told: list[BaseException] = []
+    def test_what_is_wrong_is_refused_as_without_traces(self, client, database, payloads, headers):
+        told = []
         with Client(database) as plain:
             for one in (plain, client):
                 with pytest.raises((TypeError, InvalidArgument)) as refused:
@@ -165,9 +153,7 @@ class TestEnqueue:
         assert type(told[0]) is type(told[1])
         assert str(told[0]) == str(told[1])
 
-    def test_without_a_sampled_trace(
-        self, client: TracedClient, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_without_a_sampled_trace(self, client, monkeypatch):
         """A decision not to sample goes with the job; without an SDK, nothing does."""
         provider = TracerProvider(sampler=ALWAYS_OFF, shutdown_on_exit=False)
         monkeypatch.setattr(tracing, "_tracer", provider.get_tracer("pgq_sql"))
@@ -187,7 +173,10 @@ odd = st.none() | st.integers() | st.lists(st.integers()) | st.dictionaries(st.t
 keys = st.sampled_from(["traceparent", "tracestate", "baggage"])
 
 
+@settings(derandomize=True, deadline=None)
 @given(st.dictionaries(keys, texts | st.just(VALID) | odd))
-def test_no_headers_break_a_job(headers: dict[str, Any]) -> None:
-    tracing._span_context(tracing._extracted(headers))
-    assert tracing._with({"traceparent": VALID}, headers) == {"traceparent": VALID} | headers
+def test_no_headers_break_a_job(headers):
+    tracing._span_context(tracing._extract_context(headers))
+    assert (
+        tracing._merge_headers({"traceparent": VALID}, headers) == {"traceparent": VALID} | headers
+    )

@@ -1,13 +1,9 @@
 """pgq_sql.tracing: the spans of handlers, and how they hang on those of enqueues."""
 
-from __future__ import annotations
-
 import asyncio
 import re
-from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from pathlib import Path
-from typing import Any, NoReturn
 
 import psycopg
 import pytest
@@ -17,19 +13,14 @@ from opentelemetry.semconv.attributes.error_attributes import ERROR_TYPE
 from opentelemetry.trace import SpanKind, StatusCode
 
 from pgq_sql import (
-    AsyncBatch,
     AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
-    Batch,
     BatchConsumer,
     Client,
     Consumer,
     DeadLetter,
-    Job,
     QueueNotFound,
     Retry,
-    RunningJob,
     Snooze,
     Worker,
     tracing,
@@ -37,30 +28,30 @@ from pgq_sql import (
 from pgq_sql.testing import drain
 from pgq_sql.tracing import TracedAsyncClient, TracedClient, traced
 from support.servers import ROOT
-from support.spans import Spans, attributes, ids, key, links, recording
+from support.spans import attributes, ids, key, links, recording
 from support.workers import Record
 
 GUIDE = ROOT / "docs" / "howto" / "observe.md"
 
 
 @pytest.fixture
-def spans(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spans]:
+def spans(monkeypatch):
     with recording(monkeypatch) as spans:
         yield spans
 
 
 @pytest.fixture
-def client(database: str, spans: Spans) -> Iterator[TracedClient]:
+def client(database, spans):
     with TracedClient(database) as client:
         client.create_queue("emails", retry_delay=timedelta(0))
         yield client
 
 
 class TestProcess:
-    def test_one(self, client: TracedClient, spans: Spans) -> None:
-        inside: list[Any] = []
+    def test_one(self, client, spans):
+        inside = []
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             inside.append(trace.get_current_span().get_span_context())
 
         answer = client.enqueue("emails")
@@ -82,8 +73,8 @@ class TestProcess:
         }
         assert [key(one) for one in inside] == [ids(span)]
 
-    def test_a_span_for_each_run_and_no_more(self, client: TracedClient, spans: Spans) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_a_span_for_each_run_and_no_more(self, client, spans):
+        def handle(job):
             if job.attempt == 1 and job.payload == 0:
                 raise ValueError
 
@@ -95,9 +86,7 @@ class TestProcess:
         # All of one trace: the one that enqueued them.
         assert {ids(span)[0] for span in runs} == {ids(spans.one("send emails"))[0]}
 
-    def test_without_a_context_each_job_is_a_trace(
-        self, client: TracedClient, database: str, spans: Spans
-    ) -> None:
+    def test_without_a_context_each_job_is_a_trace(self, client, database, spans):
         with Client(database) as plain:
             plain.enqueue_many("emails", [1, 2], headers=[None, {"traceparent": "nonsense"}])
         drain(client, {"emails": traced(Record())})
@@ -105,9 +94,7 @@ class TestProcess:
         assert [span.parent for span in runs] == [None, None]
         assert len({ids(span)[0] for span in runs}) == 2
 
-    def test_the_span_that_the_worker_runs_in_is_linked(
-        self, client: TracedClient, spans: Spans
-    ) -> None:
+    def test_the_span_that_the_worker_runs_in_is_linked(self, client, spans):
         client.enqueue("emails")
         with tracing._tracer.start_as_current_span("around") as around:
             drain(client, {"emails": traced(Record())})
@@ -118,21 +105,19 @@ class TestProcess:
         assert key(span.parent) == ids(spans.one("send emails"))
 
     @pytest.mark.parametrize(
-        ("error", "wish"),
+        ("error", "control"),
         [(Retry(), "retry"), (Snooze(timedelta(hours=1)), "snooze")],
         ids=["Retry", "Snooze"],
     )
-    def test_a_wish_is_no_error(
-        self, client: TracedClient, spans: Spans, error: Exception, wish: str
-    ) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_a_wish_is_no_error(self, client, spans, error, control):
+        def handle(job):
             raise error
 
         client.enqueue("emails", max_attempts=1)
         drain(client, {"emails": traced(handle)})
         span = spans.one("process emails")
         assert span.status.status_code == StatusCode.UNSET
-        assert attributes(span)["messaging.pgq_sql.disposition"] == wish
+        assert attributes(span)["messaging.pgq_sql.disposition"] == control
         assert ERROR_TYPE not in attributes(span)
         assert list(span.events) == []
 
@@ -144,10 +129,8 @@ class TestProcess:
         ],
         ids=["ValueError", "DeadLetter"],
     )
-    def test_an_exception_is_an_error(
-        self, client: TracedClient, spans: Spans, error: BaseException, kind: str, text: str
-    ) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_an_exception_is_an_error(self, client, spans, error, kind, text):
+        def handle(job):
             raise error
 
         client.enqueue("emails", max_attempts=1)
@@ -159,15 +142,15 @@ class TestProcess:
         (event,) = span.events
         assert event.attributes is not None
         assert "in handle" in str(event.attributes["exception.stacktrace"])
-        wish = attributes(span).get("messaging.pgq_sql.disposition")
-        assert wish == ("dead_letter" if isinstance(error, DeadLetter) else None)
+        control = attributes(span).get("messaging.pgq_sql.disposition")
+        assert control == ("dead_letter" if isinstance(error, DeadLetter) else None)
 
-    def test_an_exception_whose_text_fails(self, client: TracedClient, spans: Spans) -> None:
+    def test_an_exception_whose_text_fails(self, client, spans):
         class OddError(Exception):
-            def __str__(self) -> NoReturn:
+            def __str__(self):
                 raise SystemExit
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             raise OddError
 
         client.enqueue("emails", max_attempts=1)
@@ -177,8 +160,8 @@ class TestProcess:
         assert span.status.status_code == StatusCode.ERROR
         assert attributes(span)[ERROR_TYPE].endswith("OddError")
 
-    def test_what_is_kept_of_an_exception_is_the_handlers(self, client: TracedClient) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_what_is_kept_of_an_exception_is_the_handlers(self, client):
+        def handle(job):
             raise ValueError("boom")
 
         client.enqueue("emails", max_attempts=1)
@@ -189,14 +172,14 @@ class TestProcess:
 
 
 class TestBatch:
-    def test_links(self, client: TracedClient, spans: Spans, database: str) -> None:
+    def test_links(self, client, spans, database):
         client.enqueue("emails", 1)
         client.enqueue("emails", 2)
         with Client(database) as plain:
             plain.enqueue("emails", 3)
         jobs = client.claim("emails", "me", 3)
 
-        def handle(batch: Sequence[Job]) -> list[object]:
+        def handle(batch):
             return [job.payload for job in batch]
 
         assert traced(handle)(jobs) == [1, 2, 3]
@@ -210,8 +193,8 @@ class TestBatch:
         assert conventions.MESSAGING_MESSAGE_ID not in attributes(span)
         assert span.status.status_code == StatusCode.UNSET
 
-    def test_in_a_worker(self, client: TracedClient, spans: Spans) -> None:
-        def handle(batch: Batch) -> None:
+    def test_in_a_worker(self, client, spans):
+        def handle(batch):
             with batch.transaction():
                 assert trace.get_current_span().is_recording()
 
@@ -220,12 +203,12 @@ class TestBatch:
         assert Worker(client, {"emails": consumer}).run(until_idle=True).acked == 3
         assert links(spans.one("process emails")) == 3 * [ids(spans.one("send emails"))]
 
-    def test_in_an_async_worker(self, database: str, spans: Spans) -> None:
-        async def handle(batch: AsyncBatch) -> None:
+    def test_in_an_async_worker(self, database, spans):
+        async def handle(batch):
             await asyncio.sleep(0)
             assert trace.get_current_span().is_recording()
 
-        async def main() -> int:
+        async def main():
             async with TracedAsyncClient(database) as client:
                 await client.create_queue("emails")
                 await client.enqueue_many("emails", [1, 2, 3])
@@ -236,7 +219,7 @@ class TestBatch:
         assert asyncio.run(main()) == 3
         assert len(spans.one("process emails").links) == 3
 
-    def test_exceptions_among_the_answers(self, client: TracedClient, spans: Spans) -> None:
+    def test_exceptions_among_the_answers(self, client, spans):
         client.enqueue_many("emails", [1, 2, 3])
         jobs = client.claim("emails", "me", 3)
         errors = [None, Retry(), ValueError("no")]
@@ -247,11 +230,11 @@ class TestBatch:
         assert event.attributes is not None
         assert event.attributes[conventions.MESSAGING_MESSAGE_ID] == str(jobs[2].job_id)
 
-    def test_an_exception(self, client: TracedClient, spans: Spans) -> None:
+    def test_an_exception(self, client, spans):
         client.enqueue_many("emails", [1])
         jobs = client.claim("emails", "me", 3)
 
-        def handle(batch: Sequence[Job]) -> NoReturn:
+        def handle(batch):
             raise ValueError
 
         with pytest.raises(ValueError, match=r"^$"):
@@ -260,14 +243,14 @@ class TestBatch:
 
 
 class TestAsync:
-    def test_a_job_from_end_to_end(self, database: str, spans: Spans) -> None:
-        seen: list[Any] = []
+    def test_a_job_from_end_to_end(self, database, spans):
+        seen = []
 
-        async def handle(job: AsyncRunningJob) -> None:
+        async def handle(job):
             await asyncio.sleep(0)
             seen.append((job.payload, trace.get_current_span().get_span_context()))
 
-        async def main() -> None:
+        async def main():
             async with TracedAsyncClient(database) as client:
                 await client.create_queue("emails")
                 async with await psycopg.AsyncConnection.connect(database) as conn:
@@ -283,11 +266,11 @@ class TestAsync:
             (n, ids(span)) for n, span in enumerate(runs)
         ]
 
-    def test_a_cancelled_handler(self, database: str, spans: Spans) -> None:
-        async def main() -> None:
+    def test_a_cancelled_handler(self, database, spans):
+        async def main():
             began = asyncio.Event()
 
-            async def handle(job: AsyncRunningJob) -> None:
+            async def handle(job):
                 began.set()
                 await asyncio.Event().wait()
 
@@ -307,8 +290,8 @@ class TestAsync:
         assert span.status.status_code == StatusCode.ERROR
         assert attributes(span)[ERROR_TYPE] == "asyncio.exceptions.CancelledError"
 
-    def test_a_refusal_is_an_error(self, database: str, spans: Spans) -> None:
-        async def main() -> None:
+    def test_a_refusal_is_an_error(self, database, spans):
+        async def main():
             async with TracedAsyncClient(database) as client:
                 with pytest.raises(QueueNotFound):
                     await client.enqueue("nowhere")
@@ -316,13 +299,13 @@ class TestAsync:
         asyncio.run(main())
         assert spans.one("send nowhere").status.status_code == StatusCode.ERROR
 
-    def test_an_object_that_is_called(self, database: str, spans: Spans) -> None:
+    def test_an_object_that_is_called(self, database, spans):
         class Handler:
-            async def __call__(self, _: AsyncRunningJob) -> None:
+            async def __call__(self, _):
                 await asyncio.sleep(0)
                 assert trace.get_current_span().is_recording()
 
-        async def main() -> int:
+        async def main():
             async with AsyncClient(database) as client:
                 await client.create_queue("emails")
                 await client.enqueue("emails")
@@ -333,9 +316,7 @@ class TestAsync:
         assert spans.one("process emails").status.status_code == StatusCode.UNSET
 
 
-def test_the_guides_example(
-    client: TracedClient, spans: Spans, database: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_guides_example(client, spans, database, monkeypatch):
     (example,) = re.findall(
         r"^```python\n# traces.py\n(.*?)^```", GUIDE.read_text(), re.MULTILINE | re.DOTALL
     )
@@ -346,16 +327,16 @@ def test_the_guides_example(
         assert f'"messaging.pgq_sql.{name}"' in Path(tracing.__file__).read_text()
 
 
-def test_kinds_of_handlers_stay(database: str) -> None:
+def test_kinds_of_handlers_stay(database):
     """A worker refuses the wrong kind, also if it is traced."""
 
-    async def handle(job: AsyncRunningJob) -> None:
+    async def handle(job):
         """Say what it does."""
 
     assert traced(handle).__doc__ == handle.__doc__
-    wrong: Any = traced(handle)
-    with Client(database) as client, pytest.raises(TypeError, match="ordinary function"):
+    wrong = traced(handle)
+    with Client(database) as client, pytest.raises(TypeError, match="requires an AsyncWorker"):
         Worker(client, {"emails": wrong})
-    not_callable: Any = Consumer(handle)
-    with pytest.raises(TypeError, match="decorate the handler itself"):
+    not_callable = Consumer(handle)
+    with pytest.raises(TypeError, match="handler must be a function"):
         traced(not_callable)

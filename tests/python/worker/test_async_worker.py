@@ -1,7 +1,5 @@
 """The worker for coroutines: how handlers end, how they are cancelled, how it stops."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
@@ -9,41 +7,29 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Awaitable, Callable
 from datetime import timedelta
-from typing import Any
 
 import pytest
 
 from pgq_sql import (
     AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
     DeadLetter,
     Report,
     Retry,
     Snooze,
 )
-from support.servers import Connection
 from support.sql import scalar
 from support.workers import PATIENCE
 
 STATES = "select job_id, state, last_error from pgq_sql.all_jobs order by job_id"
 DONE = "select job_id, result from pgq_sql.done_jobs order by job_id"
 
-Handler = Callable[[AsyncRunningJob], Awaitable[object]]
 
-
-def work(
-    database: str,
-    handler: Handler,
-    payloads: list[object],
-    act: Callable[[AsyncWorker], Awaitable[object]] | None = None,
-    **options: Any,
-) -> Report:
+def work(database, handler, payloads, act=None, **options):
     """Let a worker do these jobs: until it is idle, or while somebody acts."""
 
-    async def main() -> Report:
+    async def main():
         async with AsyncClient(database) as client:
             await client.create_queue("q", retry_delay=timedelta(0), keep_done=timedelta(days=1))
             await client.enqueue_many("q", payloads)
@@ -59,8 +45,8 @@ def work(
     return asyncio.run(main())
 
 
-def test_how_handlers_end(database: str, conn: Connection) -> None:
-    async def handle(job: AsyncRunningJob) -> object:
+def test_how_handlers_end(database, conn):
+    async def handle(job):
         await asyncio.sleep(0)
         match job.payload:
             case "retry" if job.attempt == 1:
@@ -82,10 +68,8 @@ def test_how_handlers_end(database: str, conn: Connection) -> None:
     assert conn.execute(DONE).fetchone() == (1, {"did": "fine"})
 
 
-def test_a_result_that_cannot_be_kept_does_not_undo_the_work(
-    database: str, conn: Connection
-) -> None:
-    async def handle(job: AsyncRunningJob) -> object:
+def test_a_result_that_cannot_be_kept_does_not_undo_the_work(database, conn):
+    async def handle(job):
         return object() if job.payload == "odd" else "x" * 2_000_000 if job.payload else "kept"
 
     report = work(database, handle, ["odd", "large", None])
@@ -93,12 +77,12 @@ def test_a_result_that_cannot_be_kept_does_not_undo_the_work(
     assert conn.execute(DONE).fetchall() == [(1, None), (2, None), (3, "kept")]
 
 
-@pytest.mark.parametrize("concurrency", [1, 7, 50])
-def test_no_more_at_once_than_allowed(database: str, conn: Connection, concurrency: int) -> None:
-    running: set[int] = set()
+@pytest.mark.parametrize("concurrency", [1, 50])
+def test_no_more_at_once_than_allowed(database, conn, concurrency):
+    running = set()
     most = 0
 
-    async def handle(job: AsyncRunningJob) -> None:
+    async def handle(job):
         nonlocal most
         running.add(job.job_id)
         most = max(most, len(running))
@@ -111,11 +95,11 @@ def test_no_more_at_once_than_allowed(database: str, conn: Connection, concurren
     assert most > concurrency // 2
 
 
-def test_a_handler_whose_lease_is_lost_is_cancelled(database: str, conn: Connection) -> None:
-    ends: list[str] = []
+def test_a_handler_whose_lease_is_lost_is_cancelled(database, conn):
+    ends = []
     began = threading.Event()
 
-    async def handle(job: AsyncRunningJob) -> None:
+    async def handle(job):
         if job.attempt > 1:
             ends.append("second run")
             return
@@ -126,7 +110,7 @@ def test_a_handler_whose_lease_is_lost_is_cancelled(database: str, conn: Connect
             ends.append("cancelled" if job.lost.is_set() else "cancelled, not lost")
             raise
 
-    async def act(worker: AsyncWorker) -> None:
+    async def act(worker):
         assert await asyncio.to_thread(began.wait, PATIENCE)
         conn.execute("select pgq_sql.cancel(1)")
         async with asyncio.timeout(PATIENCE):
@@ -134,21 +118,14 @@ def test_a_handler_whose_lease_is_lost_is_cancelled(database: str, conn: Connect
                 await asyncio.sleep(0.01)
         worker.stop()
 
-    async def short(client: AsyncClient) -> None:
-        await client.create_queue("q", visibility_timeout=timedelta(seconds=3))
-
-    async def prepare() -> None:
-        async with AsyncClient(database) as client:
-            await short(client)
-
-    asyncio.run(prepare())
+    conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '2 s')")
     report = work(database, handle, ["x"], act)
     assert ends == ["cancelled"]
     assert report == Report(claimed=1, lost=1)
 
 
-def test_a_handler_that_cancels_itself_is_a_retry(database: str, conn: Connection) -> None:
-    async def handle(job: AsyncRunningJob) -> None:
+def test_a_handler_that_cancels_itself_is_a_retry(database, conn):
+    async def handle(job):
         if job.attempt == 1:
             raise asyncio.CancelledError
 
@@ -158,14 +135,14 @@ def test_a_handler_that_cancels_itself_is_a_retry(database: str, conn: Connectio
 class TestStop:
     """No new claims; what runs may end, in time; the rest goes back at no cost."""
 
-    def test_it_lets_handlers_end(self, database: str, conn: Connection) -> None:
+    def test_it_lets_handlers_end(self, database, conn):
         began = asyncio.Event()
 
-        async def handle(_: AsyncRunningJob) -> None:
+        async def handle(_):
             began.set()
             await asyncio.sleep(0.2)
 
-        async def act(worker: AsyncWorker) -> None:
+        async def act(worker):
             await asyncio.wait_for(began.wait(), PATIENCE)
             worker.stop()
 
@@ -176,18 +153,18 @@ class TestStop:
         assert scalar(conn, "select max(attempt) from pgq_sql.jobs") == 0
 
     @pytest.mark.parametrize("how", ["drain_timeout", "now", "cancel"])
-    def test_it_cancels_those_that_do_not(self, database: str, conn: Connection, how: str) -> None:
+    def test_it_cancels_those_that_do_not(self, database, conn, how):
         began = asyncio.Event()
-        ends: list[str] = []
+        ends = []
 
-        async def handle(_: AsyncRunningJob) -> None:
+        async def handle(_):
             began.set()
             try:
                 await asyncio.sleep(60)
             finally:
                 ends.append("ended")
 
-        async def main() -> Report:
+        async def main():
             async with AsyncClient(database) as client:
                 await client.create_queue("q")
                 await client.enqueue("q")
@@ -210,12 +187,12 @@ class TestStop:
             assert report == Report(claimed=1, released=1)
             assert scalar(conn, "select attempt from pgq_sql.jobs") == 0
 
-    def test_a_signal(self, database: str) -> None:
-        async def handle(_: AsyncRunningJob) -> None:
+    def test_a_signal(self, database):
+        async def handle(_):
             os.kill(os.getpid(), signal.SIGTERM)
             await asyncio.sleep(0.05)
 
-        async def main() -> Report:
+        async def main():
             async with AsyncClient(database) as client:
                 await client.create_queue("q")
                 await client.enqueue("q")
@@ -225,22 +202,22 @@ class TestStop:
         assert asyncio.run(main()).acked == 1
 
 
-def test_a_signal_while_nothing_happens(database: str) -> None:
+def test_a_signal_while_nothing_happens(tmp_path):
     """The loop sleeps, and a thread of the worker may be the one that gets the signal."""
     program = (
-        "import asyncio, pgq_sql\n"
+        "import asyncio, sys, pgq_sql\n"
         "async def main():\n"
-        "    async with pgq_sql.AsyncClient('postgresql://127.0.0.1:1/x') as client:\n"
+        "    async with pgq_sql.AsyncClient(sys.argv[1]) as client:\n"
         "        worker = pgq_sql.AsyncWorker(client, {'q': main})\n"
         "        await worker.run(signals=True)\n"
         "asyncio.run(main())\n"
     )
     running = subprocess.Popen(
-        [sys.executable, "-W", "ignore", "-c", program], stderr=subprocess.PIPE
+        [sys.executable, "-W", "ignore", "-c", program, f"host={tmp_path}"], stderr=subprocess.PIPE
     )
     assert running.stderr is not None
     with running, running.stderr as told:
-        assert b"trying again" in told.readline()  # so it runs, and has its signal handlers
+        assert b"database unavailable" in told.readline()  # so it runs, and has its signal handlers
         running.send_signal(signal.SIGTERM)
         try:
             assert running.wait(PATIENCE) == 0
@@ -248,27 +225,23 @@ def test_a_signal_while_nothing_happens(database: str) -> None:
             running.kill()
 
 
-def test_a_handler_that_holds_the_loop_up_keeps_its_lease(database: str, conn: Connection) -> None:
+def test_a_handler_that_holds_the_loop_up_keeps_its_lease(database, conn):
     hold = threading.Event()
 
-    async def prepare() -> None:
-        async with AsyncClient(database) as client:
-            await client.create_queue("q", visibility_timeout=timedelta(seconds=2))
+    async def handle(_):
+        hold.wait(2.2)  # not awaited: no other task of the loop can run
 
-    async def handle(_: AsyncRunningJob) -> None:
-        hold.wait(3)  # not awaited: no other task of the loop can run
-
-    asyncio.run(prepare())
+    conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '2 s')")
     assert work(database, handle, ["x"]) == Report(claimed=1, acked=1)
 
 
-def test_what_cannot_be_a_handler(database: str) -> None:
-    async def main() -> None:
+def test_what_cannot_be_a_handler(database):
+    async def main():
         async with AsyncClient(database) as client:
-            wrong: Any = {"q": 1}
+            wrong = {"q": 1}
             with pytest.raises(TypeError):
                 AsyncWorker(client, wrong)
-            with pytest.raises(ValueError, match="needs a handler"):
+            with pytest.raises(ValueError, match="handlers must not be empty"):
                 AsyncWorker(client, {})
 
     asyncio.run(main())

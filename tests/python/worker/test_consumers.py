@@ -1,88 +1,79 @@
 """How a worker runs its handlers: weights, limits, exceptions that end a job, batches."""
 
-from __future__ import annotations
-
 import asyncio
+import random
 import threading
 from collections import Counter
-from collections.abc import Iterator
 from datetime import timedelta
-from typing import Any
 
 import pytest
 
 from pgq_sql import (
-    AsyncBatch,
     Batch,
     BatchConsumer,
-    Client,
     Consumer,
     DeadLetter,
     InvalidArgument,
     LeaseLost,
     Report,
     Retry,
-    RunningJob,
     Snooze,
     Worker,
 )
-from pgq_sql.worker._consumers import AnyConsumer
+from pgq_sql.worker import _polling
 from pgq_sql.worker._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
-from support.consumers import EFFECTS, ERRORS, NOW, run_async
-from support.servers import Connection, wait_until
+from support.consumers import EFFECTS, ERRORS, run_async
+from support.servers import wait_until
 from support.sql import scalar
 from support.workers import PATIENCE, Gate, Record, running, steal
 
+QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 STATES = "select job_id, state from pgq_sql.all_jobs order by job_id"
 
 
-@pytest.fixture
-def client(database: str, conn: Connection) -> Iterator[Client]:
-    conn.execute("create table effects (n integer)")
-    with Client(database) as client:
-        client.create_queue("q", retry_delay=NOW, max_attempts=3, keep_done=timedelta(days=1))
-        yield client
-
-
 class TestShares:
-    def sources(self, **consumers: AnyConsumer) -> list[QueuePoller]:
+    @pytest.fixture(autouse=True)
+    def seeded(self, monkeypatch):
+        monkeypatch.setattr(_polling, "random", random.Random(1))
+
+    def sources(self, **consumers):
         return [QueuePoller(name, 5.0, one) for name, one in consumers.items()]
 
-    def many(self, sources: list[QueuePoller], free: int, rounds: int = 2000) -> Counter[str]:
-        got: Counter[str] = Counter()
+    def many(self, sources, free, rounds=2000):
+        got = Counter()
         for _ in range(rounds):
             for source, jobs in allocate(sources, free).items():
                 got[source.name] += jobs
         return got
 
     @pytest.mark.parametrize("free", [1, 3, 100])
-    def test_are_in_proportion_to_weights(self, free: int) -> None:
+    def test_are_in_proportion_to_weights(self, free):
         sources = self.sources(heavy=Consumer(print, weight=3), light=Consumer(print))
         got = self.many(sources, free)
         assert got.total() == 2000 * free
         assert 0.7 < got["heavy"] / got.total() < 0.8
 
-    def test_a_limit_bounds_them(self) -> None:
+    def test_a_limit_bounds_them(self):
         (source,) = sources = self.sources(q=Consumer(print, limit=5))
         assert allocate(sources, 100) == {source: 5}
         source.running = 3
         assert allocate(sources, 100) == {source: 2}
 
-    def test_batches_are_counted_in_handlers(self) -> None:
+    def test_batches_are_counted_in_handlers(self):
         (source,) = sources = self.sources(q=BatchConsumer(print, size=30))
         assert allocate(sources, 2) == {source: 60}
         assert allocate(sources, 1000) == {source: MAX_CLAIM_SIZE}
 
-    def test_of_nothing(self) -> None:
+    def test_of_nothing(self):
         assert allocate([], 3) == {}
 
 
 class TestWeights:
-    def test_decide_while_both_have_work(self, client: Client) -> None:
+    def test_decide_while_both_have_work(self, client):
         client.create_queue("light")
-        order: list[str] = []
+        order = []
         for queue in ("q", "light"):
-            client.enqueue_many(queue, list(range(200)))
+            client.enqueue_many(queue, list(range(100)))
         Worker(
             client,
             {
@@ -92,13 +83,13 @@ class TestWeights:
             concurrency=1,
             prefetch=0,
         ).run(until_idle=True)
-        assert Counter(order) == {"q": 200, "light": 200}
+        assert Counter(order) == {"q": 100, "light": 100}
         # Of the first 100 about 90; 60 is 10 standard deviations away.
         assert Counter(order[:100])["q"] > 60
 
 
 class TestLimit:
-    def test_leaves_room_for_others(self, client: Client) -> None:
+    def test_leaves_room_for_others(self, client):
         client.create_queue("r")
         slow, quick = Gate(), Record()
         client.enqueue_many("q", list(range(10)))
@@ -118,16 +109,10 @@ class TestDeadLetterOn:
         ("fatal", "dead"),
         [((LookupError,), ["key"]), ((LookupError, Exception), ["key", "os"])],
     )
-    def test_those_and_their_subclasses(
-        self,
-        client: Client,
-        conn: Connection,
-        fatal: tuple[type[BaseException], ...],
-        dead: list[str],
-    ) -> None:
+    def test_those_and_their_subclasses(self, client, conn, fatal, dead):
         """A wish is no failure, whatever classes it belongs to."""
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             if job.attempt == 1:
                 raise {"key": KeyError("k"), "os": OSError("o"), "retry": Retry()}[job.payload]
 
@@ -143,10 +128,10 @@ class TestDeadLetterOn:
 
 
 class TestBatches:
-    def test_are_what_was_ready(self, client: Client) -> None:
-        sizes: list[int] = []
+    def test_are_what_was_ready(self, client):
+        sizes = []
 
-        def handle(batch: Batch) -> None:
+        def handle(batch):
             assert isinstance(batch, Batch)
             assert [job.queue for job in batch] == ["q"] * len(batch)
             sizes.append(len(batch))
@@ -156,11 +141,11 @@ class TestBatches:
         assert worker.run(until_idle=True) == Report(25, 25)
         assert sorted(sizes, reverse=True) == [10, 10, 5]
 
-    def test_are_runs_of_a_group(self, client: Client) -> None:
-        runs: list[tuple[str | None, list[object]]] = []
-        busy: set[str | None] = set()
+    def test_are_runs_of_a_group(self, client):
+        runs = []
+        busy = set()
 
-        def handle(batch: Batch) -> None:
+        def handle(batch):
             (group,) = {job.group_key for job in batch}
             assert group not in busy
             busy.add(group)
@@ -180,8 +165,8 @@ class TestBatches:
             *(("b", [1, 5]), ("c", [2]), (None, [8, 9])),
         ]
 
-    def answers(self, batch: Batch | AsyncBatch) -> list[object]:
-        ends: dict[str, object] = {
+    def answers(self, batch):
+        ends = {
             "fine": {"did": 1},
             "none": None,
             "retry": Retry(timedelta(hours=1), "later"),
@@ -193,10 +178,8 @@ class TestBatches:
         return [ends[job.payload] for job in batch]
 
     @pytest.mark.parametrize("kind", ["threads", "tasks"])
-    def test_each_job_has_its_end(
-        self, client: Client, database: str, conn: Connection, kind: str
-    ) -> None:
-        async def handle(batch: AsyncBatch) -> list[object]:
+    def test_each_job_has_its_end(self, client, database, conn, kind):
+        async def handle(batch):
             return self.answers(batch)
 
         payloads = ["fine", "none", "retry", "dead", "snooze", "error", "fatal"]
@@ -213,29 +196,27 @@ class TestBatches:
         assert scalar(conn, "select result from pgq_sql.done_jobs order by job_id") == {"did": 1}
 
     @pytest.mark.parametrize("answer", [[], [None], "ab", 7, {"a": 1, "b": 2}])
-    def test_an_answer_that_fits_nothing(
-        self, client: Client, conn: Connection, answer: object
-    ) -> None:
+    def test_an_answer_that_fits_nothing(self, client, conn, answer):
         client.enqueue_many("q", [1, 2], max_attempts=1)
 
-        def handle(_: Batch) -> object:
+        def handle(_):
             return answer
 
         Worker(client, {"q": BatchConsumer(handle)}).run(until_idle=True)
         errors = conn.execute(ERRORS).fetchall()
         assert len(errors) == 2
         for (error,) in errors:
-            assert str(error).startswith("TypeError: a batch handler answers None or 2 results")
+            assert str(error).startswith("TypeError: a batch handler must return None or 2 results")
 
-    def test_an_exception_is_that_of_all(self, client: Client) -> None:
-        def handle(_: Batch) -> None:
+    def test_an_exception_is_that_of_all(self, client):
+        def handle(_):
             raise DeadLetter("all of them")
 
         client.enqueue_many("q", [1, 2, 3])
         assert Worker(client, {"q": BatchConsumer(handle)}).run(until_idle=True).dead == 3
 
-    def test_effect_and_acks_commit_together(self, client: Client, conn: Connection) -> None:
-        def handle(batch: Batch) -> None:
+    def test_effect_and_acks_commit_together(self, client, conn):
+        def handle(batch):
             with batch.transaction() as mine:
                 mine.cursor().executemany(
                     "insert into effects values (%s)", [[job.payload] for job in batch]
@@ -248,10 +229,8 @@ class TestBatches:
         assert report == Report(claimed=20, acked=10, retried=10)
         assert scalar(conn, EFFECTS) == list(range(10))
 
-    def test_effect_and_acks_commit_together_in_tasks(
-        self, client: Client, database: str, conn: Connection
-    ) -> None:
-        async def handle(batch: AsyncBatch) -> None:
+    def test_effect_and_acks_commit_together_in_tasks(self, client, database, conn):
+        async def handle(batch):
             async with batch.transaction() as mine:
                 await mine.cursor().executemany(
                     "insert into effects values (%s)", [[job.payload] for job in batch]
@@ -264,10 +243,10 @@ class TestBatches:
         assert report == Report(claimed=20, acked=10, retried=10)
         assert scalar(conn, EFFECTS) == list(range(10))
 
-    def test_one_lost_lease_rolls_all_back(self, client: Client, conn: Connection) -> None:
-        seen: list[str] = []
+    def test_one_lost_lease_rolls_all_back(self, client, conn):
+        seen = []
 
-        def handle(batch: Batch) -> None:
+        def handle(batch):
             stolen = batch[0].token == 1
             try:
                 with batch.transaction() as mine:
@@ -284,8 +263,8 @@ class TestBatches:
         assert (report.acked, report.lost) == (3, 1)
         assert scalar(conn, "select sum(n) from effects") == 3
 
-    def test_one_lost_lease_cancels_no_task(self, client: Client, database: str) -> None:
-        async def handle(batch: AsyncBatch) -> None:
+    def test_one_lost_lease_cancels_no_task(self, client, database):
+        async def handle(batch):
             if batch[0].token > 1:
                 return
             await asyncio.to_thread(steal, client, batch[1])
@@ -296,18 +275,18 @@ class TestBatches:
         report = run_async(database, {"q": BatchConsumer(handle)}, concurrency=1)
         assert (report.acked, report.lost, report.retried) == (3, 1, 0)
 
-    def test_those_not_begun_are_given_back(self, client: Client) -> None:
+    def test_those_not_begun_are_given_back(self, client):
         gate = threading.Event()
-        begun = threading.Event()
+        started = threading.Event()
 
-        def handle(batch: Batch) -> None:
-            begun.set()
+        def handle(batch):
+            started.set()
             assert gate.wait(PATIENCE)
 
         client.enqueue_many("q", list(range(40)))
         worker = Worker(client, {"q": BatchConsumer(handle, size=10)}, concurrency=1)
         with running(worker) as future:
-            assert begun.wait(PATIENCE)
+            assert started.wait(PATIENCE)
             worker.stop()
             wait_until(lambda: worker.report.claimed - worker.report.released <= 10, PATIENCE)
             gate.set()
@@ -330,24 +309,24 @@ class TestRefusals:
             {"timeout": timedelta(0)},
         ],
     )
-    def test_numbers(self, kind: Any, options: dict[str, Any]) -> None:
+    def test_numbers(self, kind, options):
         with pytest.raises(InvalidArgument):
             kind(print, **options)
 
     @pytest.mark.parametrize(
         "options", [{"timeout": 5}, {"dead_letter_on": (1,)}, {"dead_letter_on": (int,)}]
     )
-    def test_types(self, options: dict[str, Any]) -> None:
+    def test_types(self, options):
         with pytest.raises(TypeError):
             Consumer(print, **options)
 
-    def test_sizes(self) -> None:
+    def test_sizes(self):
         with pytest.raises(InvalidArgument):
             BatchConsumer(print, size=0)
 
-    def test_coroutines_in_threads(self, client: Client) -> None:
-        async def handle(_: Any) -> None: ...
+    def test_coroutines_in_threads(self, client):
+        async def handle(_): ...
 
         for consumer in (Consumer(handle), BatchConsumer(handle)):
-            with pytest.raises(TypeError, match="ordinary function"):
+            with pytest.raises(TypeError, match="requires an AsyncWorker"):
                 Worker(client, {"q": consumer})

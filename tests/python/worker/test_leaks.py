@@ -1,37 +1,31 @@
 """A worker that has ended leaves nothing: no thread, no connection, no file, no task."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging
 import os
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import partial
-from typing import Any
 
 import pytest
 
-from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker, Client, Report, RunningJob, Worker
+from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._dispatcher import Dispatcher
-from support.proxy import Proxy
 from support.resources import PATIENCE, files, threads
-from support.servers import Connection, wait_until
+from support.servers import wait_until
 from support.workers import listening, messages, running
 
 pytestmark = pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="cannot see its own files")
 
 
 @contextmanager
-def nothing_left() -> Iterator[None]:
+def nothing_left():
     """Whatever was opened and started in the block has ended, without the garbage collector."""
     before = files()
-    gc.collect()
     gc.disable()
     try:
         yield
@@ -44,24 +38,19 @@ def nothing_left() -> Iterator[None]:
         gc.enable()
 
 
-def opened(before: dict[int, str]) -> dict[int, str]:
+def opened(before):
     return {fd: target for fd, target in files().items() if before.get(fd) != target}
 
 
 @pytest.fixture
-def queue(database: str, conn: Connection) -> str:
+def queue(database, conn):
     """A queue with jobs for a worker; the answer is where."""
     conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '1 min')")
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('1'::jsonb, array[20]))")
     return database
 
 
-def in_threads(
-    dsn: str,
-    handler: Callable[[RunningJob], object],
-    act: Callable[[Worker], object] | None = None,
-    **options: Any,
-) -> Report:
+def in_threads(dsn, handler, act=None, **options):
     """A Worker that runs until nothing is left to do, or while somebody acts."""
     with Client(dsn) as client:
         worker = Worker(client, {"q": handler}, concurrency=4, **options)
@@ -72,16 +61,10 @@ def in_threads(
         return worker.report
 
 
-def in_loop(
-    dsn: str,
-    handler: Callable[[AsyncRunningJob], Awaitable[object]],
-    act: Callable[[AsyncWorker, asyncio.Task[Report]], Awaitable[object]] | None = None,
-    patience: float = PATIENCE,
-    **options: Any,
-) -> Report:
+def in_loop(dsn, handler, act=None, patience=PATIENCE, **options):
     """An AsyncWorker that runs until nothing is left, or while somebody acts; leaves no task."""
 
-    async def main() -> Report:
+    async def main():
         async with AsyncClient(dsn) as client:
             worker = AsyncWorker(client, {"q": handler}, **options)
             if act is None:
@@ -98,30 +81,30 @@ def in_loop(
     return asyncio.run(main())
 
 
-async def until(condition: Callable[[], object], patience: float = PATIENCE) -> None:
+async def until(condition, patience=PATIENCE):
     async with asyncio.timeout(patience):
         while not condition():
             await asyncio.sleep(0.005)
 
 
 class TestThreads:
-    def test_until_idle(self, queue: str) -> None:
+    def test_until_idle(self, queue):
         with nothing_left():
             assert in_threads(queue, lambda _: None).acked == 20
 
-    def test_stop(self, queue: str) -> None:
+    def test_stop(self, queue):
         with nothing_left():
             in_threads(queue, lambda _: None, lambda worker: worker.stop())
 
-    def test_stop_while_it_listens(self, queue: str, conn: Connection) -> None:
-        def act(worker: Worker) -> None:
+    def test_stop_while_it_listens(self, queue, conn):
+        def act(worker):
             wait_until(lambda: worker.report.acked == 20 and listening(conn), PATIENCE)
 
         with nothing_left():
             in_threads(queue, lambda _: None, act)
 
-    def test_failing_handlers(self, queue: str) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_failing_handlers(self, queue):
+        def handle(job):
             with job.transaction() as conn:
                 conn.execute("select no such thing")
 
@@ -129,16 +112,16 @@ class TestThreads:
             assert in_threads(queue, handle).retried == 20
 
     @pytest.mark.parametrize("how", ["stop", "at once"])
-    def test_a_handler_that_hangs(self, queue: str, how: str) -> None:
+    def test_a_handler_that_hangs(self, queue, how):
         """Its thread, and the connection that it holds, end when it does."""
         late, began = threading.Event(), threading.Event()
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             with suppress(Exception), job.transaction():
                 began.set()
                 late.wait(PATIENCE)
 
-        def act(worker: Worker) -> None:
+        def act(worker):
             began.wait(PATIENCE)
             worker.stop(now=how == "at once")
 
@@ -152,25 +135,25 @@ class TestThreads:
             finally:
                 late.set()
 
-    def test_no_database_from_the_start(self, caplog: pytest.LogCaptureFixture) -> None:
-        def act(worker: Worker) -> None:
+    def test_no_database_from_the_start(self, tmp_path, caplog):
+        def act(worker):
             wait_until(lambda: caplog.records, PATIENCE)
 
         with nothing_left():
-            in_threads("postgresql://127.0.0.1:1/x", lambda _: None, act)
+            in_threads(f"host={tmp_path}", lambda _: None, act)
 
     @pytest.mark.usefixtures("queue")
-    def test_database_away(self, proxy: Proxy, caplog: pytest.LogCaptureFixture) -> None:
+    def test_database_away(self, proxy, caplog):
         gate = threading.Event()
-        begun: list[int] = []
+        started = []
 
-        def handle(job: RunningJob) -> None:
-            begun.append(job.job_id)
+        def handle(job):
+            started.append(job.job_id)
             gate.wait(PATIENCE)
 
-        def act(_: Worker) -> None:
+        def act(_):
             # All threads are in a handler: no other begins before the database is away.
-            wait_until(lambda: len(begun) == 4, PATIENCE)
+            wait_until(lambda: len(started) == 4, PATIENCE)
             proxy.refuse()
             assert proxy.cut() > 0
             gate.set()
@@ -181,16 +164,16 @@ class TestThreads:
         assert (report.claimed > 0, report.acked) == (True, 0)
 
     @pytest.mark.usefixtures("queue")
-    def test_a_deaf_network(self, proxy: Proxy) -> None:
+    def test_a_deaf_network(self, proxy):
         gate = threading.Event()
-        begun: list[int] = []
+        started = []
 
-        def handle(job: RunningJob) -> None:
-            begun.append(job.job_id)
+        def handle(job):
+            started.append(job.job_id)
             gate.wait(PATIENCE)
 
-        def act(worker: Worker) -> None:
-            wait_until(lambda: begun, PATIENCE)
+        def act(worker):
+            wait_until(lambda: started, PATIENCE)
             proxy.go_deaf()
             worker.stop(now=True)
 
@@ -200,29 +183,31 @@ class TestThreads:
             finally:
                 gate.set()
 
-    def test_no_such_queue(self, queue: str) -> None:
+    def test_no_such_queue(self, queue):
         with nothing_left(), pytest.raises(Exception, match="nowhere"), Client(queue) as client:
             Worker(client, {"nowhere": lambda _: None}).run(until_idle=True)
 
-    def test_an_exception_in_the_loop(self, queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
-        def interrupt(*_: object) -> None:
+    def test_an_exception_in_the_loop(self, queue, monkeypatch):
+        def interrupt(*_):
             raise KeyboardInterrupt
 
         monkeypatch.setattr(Dispatcher, "_sleep", interrupt)
         with nothing_left(), pytest.raises(KeyboardInterrupt):
             in_threads(queue, lambda _: None)
 
-    def test_fifty_one_after_another(self, queue: str) -> None:
+    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
+    def test_fifty_one_after_another(self, queue, runs):
         seen = set()
-        for _ in range(50):
+        for _ in range(runs):
             in_threads(queue, lambda _: None)
             wait_until(lambda: not threads(), PATIENCE)
             seen.add((len(files()), threading.active_count()))
         assert len(seen) == 1, seen
 
-    def test_twenty_at_once(self, queue: str) -> None:
-        with nothing_left(), ThreadPoolExecutor(20) as pool, Client(queue) as client:
-            workers = [Worker(client, {"q": lambda _: None}, concurrency=1) for _ in range(20)]
+    @pytest.mark.parametrize("count", [3, pytest.param(20, marks=pytest.mark.slow)])
+    def test_twenty_at_once(self, queue, count):
+        with nothing_left(), ThreadPoolExecutor(count) as pool, Client(queue) as client:
+            workers = [Worker(client, {"q": lambda _: None}, concurrency=1) for _ in range(count)]
             ends = [pool.submit(worker.run) for worker in workers]
             wait_until(lambda: sum(one.report.acked for one in workers) == 20, PATIENCE)
             for worker in workers:
@@ -232,26 +217,26 @@ class TestThreads:
 
 
 class TestCoroutines:
-    def test_until_idle(self, queue: str) -> None:
-        async def handle(job: AsyncRunningJob) -> None:
+    def test_until_idle(self, queue):
+        async def handle(job):
             await asyncio.sleep(0)
 
         with nothing_left():
             assert in_loop(queue, handle).acked == 20
 
     @pytest.mark.parametrize("how", ["stop", "at once", "cancel"])
-    def test_stop(self, queue: str, how: str) -> None:
+    def test_stop(self, queue, how):
         """With handlers that hold a connection, and clean up when they are cancelled."""
-        begun: list[int] = []
+        started = []
 
-        async def handle(job: AsyncRunningJob) -> None:
+        async def handle(job):
             async with job.transaction() as conn:
-                begun.append(job.job_id)
+                started.append(job.job_id)
                 await conn.execute("select 1")
                 await asyncio.Event().wait()
 
-        async def act(worker: AsyncWorker, task: asyncio.Task[Report]) -> None:
-            await until(lambda: begun)
+        async def act(worker, task):
+            await until(lambda: started)
             if how == "cancel":
                 task.cancel()
             else:
@@ -260,17 +245,18 @@ class TestCoroutines:
         with nothing_left():
             in_loop(queue, handle, act, 10, concurrency=4, drain_timeout=timedelta(seconds=0.05))
 
-    def test_a_handler_that_hangs(self, queue: str) -> None:
+    def test_a_handler_that_hangs(self, queue, monkeypatch):
         """It does not even hear that it is cancelled: it ends when it likes."""
-        begun: list[int] = []
+        monkeypatch.setattr("pgq_sql.worker._async_runner.CANCEL_TIMEOUT", 0.1)
+        started = []
 
-        async def main() -> None:
+        async def main():
             late = asyncio.Event()
 
-            async def handle(job: AsyncRunningJob) -> None:
+            async def handle(job):
                 with suppress(Exception):
                     async with job.transaction():
-                        begun.append(job.job_id)
+                        started.append(job.job_id)
                         while not late.is_set():
                             with suppress(asyncio.CancelledError):
                                 await late.wait()
@@ -280,7 +266,7 @@ class TestCoroutines:
                     client, {"q": handle}, concurrency=3, drain_timeout=timedelta(seconds=0.05)
                 )
                 task = asyncio.create_task(worker.run())
-                await until(lambda: len(begun) == 3)
+                await until(lambda: len(started) == 3)
                 worker.stop()
                 await asyncio.wait_for(task, PATIENCE)
                 late.set()
@@ -290,30 +276,31 @@ class TestCoroutines:
             asyncio.run(main())
 
     @pytest.mark.usefixtures("queue")
-    def test_database_away(self, proxy: Proxy) -> None:
-        begun: list[int] = []
+    def test_database_away(self, proxy):
+        started = []
 
-        async def handle(job: AsyncRunningJob) -> None:
-            begun.append(job.job_id)
+        async def handle(job):
+            started.append(job.job_id)
             await asyncio.sleep(0.01)
 
-        async def act(worker: AsyncWorker, task: asyncio.Task[Report]) -> None:
-            await until(lambda: begun)
+        async def act(worker, task):
+            await until(lambda: started)
             await asyncio.to_thread(proxy.refuse)
             await asyncio.to_thread(proxy.cut)
 
         with nothing_left():
             in_loop(proxy.dsn, handle, act, drain_timeout=timedelta(seconds=0.2))
 
-    def test_fifty_one_after_another(self, queue: str) -> None:
-        async def handle(job: AsyncRunningJob) -> None:
+    @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
+    def test_fifty_one_after_another(self, queue, runs):
+        async def handle(job):
             await asyncio.sleep(0)
 
-        async def main() -> None:
+        async def main():
             seen = set()
             async with AsyncClient(queue) as client:
                 await client.check()
-                for _ in range(50):
+                for _ in range(runs):
                     await AsyncWorker(client, {"q": handle}).run(until_idle=True)
                     await until(lambda: not threads())
                     loops = sum(t.name.startswith("asyncio_") for t in threading.enumerate())
@@ -324,11 +311,11 @@ class TestCoroutines:
         with nothing_left():
             asyncio.run(main())
 
-    def test_threads_of_the_loop_are_left_to_the_application(self, queue: str) -> None:
-        async def handle(job: AsyncRunningJob) -> None:
+    def test_threads_of_the_loop_are_left_to_the_application(self, queue):
+        async def handle(job):
             await asyncio.sleep(0)
 
-        async def main() -> None:
+        async def main():
             free = threading.Event()
             loop = asyncio.get_running_loop()
             with ThreadPoolExecutor(1) as executor:
@@ -354,8 +341,8 @@ warns = partial(pytest.warns, ResourceWarning, match="was deleted while still op
 class TestClientsThatNobodyCloses:
     """A warning, as for a file; the connection is closed all the same."""
 
-    def test_a_client(self, database: str) -> None:
-        def used() -> Client:
+    def test_a_client(self, database):
+        def used():
             client = Client(database)
             client.schema_version()
             return client
@@ -363,8 +350,8 @@ class TestClientsThatNobodyCloses:
         with nothing_left(), warns():
             collect([used()])
 
-    def test_an_async_client(self, database: str) -> None:
-        async def used() -> AsyncClient:
+    def test_an_async_client(self, database):
+        async def used():
             client = AsyncClient(database)
             await client.schema_version()
             return client
@@ -372,11 +359,11 @@ class TestClientsThatNobodyCloses:
         with nothing_left(), warns():
             collect([asyncio.run(used())])
 
-    def test_one_that_was_never_used(self) -> None:
+    def test_one_that_was_never_used(self):
         client = Client("postgresql://x/y")
         collect([client, AsyncClient("postgresql://x/y"), Worker(client, {"q": lambda _: None})])
 
 
-def collect(things: list[Any]) -> None:
+def collect(things):
     things.clear()
     gc.collect()

@@ -1,10 +1,7 @@
 """Where LISTEN hears nothing, or is refused: the worker polls, says so once, and leaves no lock."""
 
-from __future__ import annotations
-
 import logging
 import threading
-from collections.abc import Iterator
 from datetime import timedelta
 
 import psycopg
@@ -14,21 +11,12 @@ from pgq_sql import Client, Worker
 from pgq_sql.worker import _listener
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
-from support.servers import Connection, Server, install, wait_until
-from support.workers import PATIENCE, Record, listening, messages, running
-
-NEVER = 1000.0
+from support.servers import install, wait_until
+from support.workers import NEVER, PATIENCE, Record, listening, messages, running
 
 
 @pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-@pytest.fixture
-def elsewhere(server: Server, template: str) -> Iterator[str]:
+def elsewhere(server, template):
     """A database with the same queue, to which nobody's notifications go."""
     with server.database(template) as name:
         dsn = server.dsn(name, server.owner)
@@ -37,15 +25,10 @@ def elsewhere(server: Server, template: str) -> Iterator[str]:
         yield dsn
 
 
-def test_a_listener_that_hears_nothing(
-    client: Client,
-    elsewhere: str,
-    monkeypatch: pytest.MonkeyPatch,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
+def test_a_listener_that_hears_nothing(client, elsewhere, monkeypatch, caplog):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
-    monkeypatch.setattr(_listener, "TRY_AGAIN_AFTER", 0.05)
-    tries: list[int] = []
+    monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
+    tries = []
     record = Record()
     worker = Worker(
         client, {"q": record}, poll_interval=timedelta(seconds=0.05), listener_dsn=elsewhere
@@ -54,7 +37,7 @@ def test_a_listener_that_hears_nothing(
 
     with psycopg.connect(elsewhere, autocommit=True) as conn:
 
-        def connect_listener() -> Connection:
+        def connect_listener():
             tries.append(len(listening(conn)))
             return connect()
 
@@ -66,21 +49,14 @@ def test_a_listener_that_hears_nothing(
     # Nor was a lock taken that nobody would answer for.
     assert set(tries) == {0}
     assert messages(caplog.records, logging.WARNING) == [
-        "cannot listen, so only polling: NotSupportedError: notifications do not come through:"
-        " is this a pooler? see listener_dsn"
+        "cannot listen, falling back to polling: NotSupportedError:"
+        " the test notification did not arrive; behind a pooler, set listener_dsn"
     ]
 
 
-def test_listens_as_soon_as_it_hears(
-    client: Client,
-    conn: Connection,
-    database: str,
-    elsewhere: str,
-    monkeypatch: pytest.MonkeyPatch,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
+def test_listens_as_soon_as_it_hears(client, conn, database, elsewhere, monkeypatch, caplog):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
-    monkeypatch.setattr(_listener, "TRY_AGAIN_AFTER", 0.05)
+    monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
     record = Record()
     worker = Worker(
         client, {"q": record}, poll_interval=timedelta(seconds=NEVER), listener_dsn=elsewhere
@@ -95,9 +71,7 @@ def test_listens_as_soon_as_it_hears(
         record.wait(1)
 
 
-def test_ends_while_it_waits_for_a_notification(
-    client: Client, elsewhere: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_ends_while_it_waits_for_a_notification(client, elsewhere, monkeypatch):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", NEVER)
     trial = "select from pg_stat_activity where query like 'listen %trial%' and state = 'idle'"
     worker = Worker(client, {"q": Record()}, listener_dsn=elsewhere)
@@ -106,7 +80,8 @@ def test_ends_while_it_waits_for_a_notification(
     assert "pgq-listener" not in {thread.name for thread in threading.enumerate()}
 
 
-def test_on_a_standby(request: pytest.FixtureRequest, caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.slow
+def test_on_a_standby(request, caplog):
     bindir = bindir_for(request.config.stash[CHOICE])
     if bindir is None:
         pytest.skip("no server to make a standby of")
@@ -129,6 +104,6 @@ def test_on_a_standby(request: pytest.FixtureRequest, caplog: pytest.LogCaptureF
                 record.wait(1)
                 wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
     assert messages(caplog.records, logging.WARNING) == [
-        "cannot listen, so only polling: ReadOnlySqlTransaction: cannot execute LISTEN during"
-        " recovery"
+        "cannot listen, falling back to polling: ReadOnlySqlTransaction:"
+        " cannot execute LISTEN during recovery"
     ]

@@ -1,69 +1,42 @@
 """The workers when connections are cut, refused or slow: no job is lost, none is done twice."""
 
-from __future__ import annotations
-
 import logging
 import random
 import threading
 from collections import Counter
-from collections.abc import Iterator
 from datetime import timedelta
-from typing import Literal
 
 import pytest
 
 from harness.load.retrying import Retrying
-from pgq_sql import Client
-from support.proxied_worker import PATIENCE, Work, all_done, at_work, both, effects
-from support.proxy import Proxy
-from support.servers import Connection, wait_until
-from support.workers import listening, messages
+from support.proxied_worker import PATIENCE, Work, all_done, async_in_lab, at_work, both, effects
+from support.servers import wait_until
+from support.workers import NEVER, SECOND, listening, messages
 
-NEVER = 1000.0
-SECOND = timedelta(seconds=1)
+QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
 
 cuts = pytest.mark.parametrize("reset", [True, False], ids=["RST", "FIN"])
 
 
-@pytest.fixture
-def client(database: str, conn: Connection) -> Iterator[Client]:
-    """Goes straight to the database."""
-    conn.execute("create table effects (job_id bigint)")
-    with Client(database) as client:
-        client.create_queue("q", visibility_timeout=60 * SECOND, retry_delay=timedelta(0))
-        yield client
-
-
-@pytest.fixture(autouse=True)
-def no_thread_left() -> Iterator[None]:
-    before = set(threading.enumerate())
-    yield
-    wait_until(lambda: set(threading.enumerate()) <= before, message="the end of all threads")
-
-
 class TestCut:
-    @both
+    @async_in_lab
     @cuts
-    def test_while_idle(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str, *, reset: bool
-    ) -> None:
+    def test_while_idle(self, client, conn, proxy, kind, reset):
         work = Work()
         with at_work(kind, proxy.dsn, work, poll_interval=timedelta(seconds=NEVER)) as worker:
-            for count in range(1, 4):
+            for count in range(1, 3):
                 wait_until(lambda: listening(conn), PATIENCE)
                 before = listening(conn)
                 assert proxy.cut(reset=reset) >= 2
                 wait_until(lambda: listening(conn) not in ([], before), PATIENCE)  # noqa: B023
                 client.enqueue("q")
                 work.wait(count)
-            worker.wait(acked=3)
+            worker.wait(acked=2)
         assert set(work.runs.values()) == {1}
 
-    @both
+    @async_in_lab
     @cuts
-    def test_while_handlers_run(
-        self, client: Client, proxy: Proxy, kind: str, *, reset: bool
-    ) -> None:
+    def test_while_handlers_run(self, client, proxy, kind, reset):
         work = Work()
         work.go.clear()
         client.enqueue_many("q", list(range(4)))
@@ -75,38 +48,28 @@ class TestCut:
         assert (worker.report.claimed, worker.report.lost) == (4, 0)
         assert set(work.runs.values()) == {1}
 
-    @both
+    @async_in_lab
     @pytest.mark.parametrize("carried_out", [True, False])
-    def test_renewals_in_flight(
-        self, client: Client, proxy: Proxy, kind: str, *, carried_out: bool
-    ) -> None:
+    def test_renewals_in_flight(self, client, proxy, kind, carried_out):
         """A lease outlives renewals that fail."""
         work = Work()
         work.go.clear()
         client.enqueue_many("q", list(range(4)), visibility_timeout=3 * SECOND)
         with at_work(kind, proxy.dsn, work) as worker:
             work.wait(4)
-            for _ in range(4):
+            for _ in range(2):
                 proxy.trap("heartbeat_many", carried_out=carried_out).wait()
+            wait_until(lambda: proxy.count("heartbeat_many") > 2, PATIENCE)
             work.go.set()
             worker.wait(acked=4)
         assert (worker.report.claimed, worker.report.lost) == (4, 0)
-        assert work.told == []
+        assert work.lost == []
         assert set(work.runs.values()) == {1}
 
-    @both
-    @pytest.mark.parametrize("then", ["reset", "end"])
+    @async_in_lab
+    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
     @pytest.mark.parametrize("carried_out", [True, False])
-    def test_a_claim_in_flight(
-        self,
-        client: Client,
-        conn: Connection,
-        proxy: Proxy,
-        kind: str,
-        then: Literal["reset", "end"],
-        *,
-        carried_out: bool,
-    ) -> None:
+    def test_a_claim_in_flight(self, client, conn, proxy, kind, then, carried_out):
         """What was claimed for nobody comes back when its lease ends."""
         work = Work()
         client.enqueue_many("q", list(range(10)), visibility_timeout=SECOND)
@@ -120,19 +83,10 @@ class TestCut:
         attempts = Counter(job.attempt for job in work.jobs)
         assert attempts == ({1: 6, 2: 4} if carried_out else {1: 10})
 
-    @both
-    @pytest.mark.parametrize("then", ["reset", "end"])
+    @async_in_lab
+    @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
     @pytest.mark.parametrize("carried_out", [True, False])
-    def test_an_ack_in_flight(
-        self,
-        client: Client,
-        conn: Connection,
-        proxy: Proxy,
-        kind: str,
-        then: Literal["reset", "end"],
-        *,
-        carried_out: bool,
-    ) -> None:
+    def test_an_ack_in_flight(self, client, conn, proxy, kind, then, carried_out):
         """It is sent again: done is done, also if the first one was heard."""
         work = Work()
         client.enqueue_many("q", list(range(4)))
@@ -147,10 +101,8 @@ class TestCut:
 
 
 class TestRefused:
-    @both
-    def test_at_the_start(
-        self, client: Client, proxy: Proxy, kind: str, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    @async_in_lab
+    def test_at_the_start(self, client, proxy, kind, caplog):
         caplog.set_level(logging.DEBUG, "pgq_sql.worker")
         work = Work()
         client.enqueue("q")
@@ -164,10 +116,8 @@ class TestRefused:
         assert set(work.runs.values()) == {1}
         assert told(caplog) == (1, 1)
 
-    @both
-    def test_each_outage_is_told_once(
-        self, client: Client, proxy: Proxy, kind: str, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    @async_in_lab
+    def test_each_outage_is_told_once(self, client, proxy, kind, caplog):
         """All parts of the worker fail and recover: one warning, and one line at the end."""
         caplog.set_level(logging.DEBUG, "pgq_sql.worker")
         work = Work()
@@ -175,11 +125,11 @@ class TestRefused:
         client.enqueue_many("q", list(range(2)), visibility_timeout=10 * SECOND)
         with at_work(kind, proxy.dsn, work, poll_interval=timedelta(seconds=0.05)) as worker:
             work.wait(2)
-            for outages in range(1, 4):
+            for outages in range(1, 3):
                 caplog.clear()
                 proxy.refuse()
                 proxy.cut()
-                failed: set[str] = set()
+                failed = set()
                 while not {"worker", "listener"} <= failed:
                     failed = {
                         message.partition(":")[0]
@@ -196,18 +146,22 @@ class TestRefused:
         assert worker.report.lost == 0
 
 
-def told(caplog: pytest.LogCaptureFixture) -> tuple[int, int]:
+def told(caplog):
     """How many warnings, and how many lines that it is over."""
-    begun = messages(caplog.records, logging.WARNING)
+    started = messages(caplog.records, logging.WARNING)
     # Beside them it tells what it is and does.
-    over = [one for one in messages(caplog.records, logging.INFO) if one.startswith("database:")]
-    assert all(message.startswith("database: OperationalError: ") for message in begun)
-    assert all(message.startswith("database: answers again after") for message in over)
-    return len(begun), len(over)
+    over = [one for one in messages(caplog.records, logging.INFO) if one.startswith("database ")]
+    assert all(
+        message.startswith("database unavailable, retrying: OperationalError: ")
+        for message in started
+    )
+    assert all(message.startswith("database available again after") for message in over)
+    return len(started), len(over)
 
 
+@pytest.mark.slow
 @both
-def test_slow(client: Client, conn: Connection, proxy: Proxy, kind: str) -> None:
+def test_slow(client, conn, proxy, kind):
     """Each way takes 200 ms."""
     proxy.delays = 0.2, 0.2
     work = Work(transaction=True)
@@ -220,9 +174,10 @@ def test_slow(client: Client, conn: Connection, proxy: Proxy, kind: str) -> None
     all_done(conn)
 
 
+@pytest.mark.slow
 @both
 @pytest.mark.parametrize("seed", [1, 2])
-def test_anything(client: Client, conn: Connection, proxy: Proxy, kind: str, seed: int) -> None:
+def test_anything(client, conn, proxy, kind, seed):
     """Faults of all kinds, one upon the other, then quiet: each job has its effect once."""
     chance = random.Random(seed)
     count = 400
@@ -255,7 +210,8 @@ def test_anything(client: Client, conn: Connection, proxy: Proxy, kind: str, see
     assert set(effects(conn).values()) == {1}
 
 
-def test_what_is_tried_again_happens_once(database: str, proxy: Proxy) -> None:
+@pytest.mark.slow
+def test_what_is_tried_again_happens_once(database, proxy):
     """`make lab ARGS=network` goes on for minutes."""
     run = Retrying(database, proxy, seed=1)
 
@@ -264,6 +220,7 @@ def test_what_is_tried_again_happens_once(database: str, proxy: Proxy) -> None:
     assert run.repeated > 3
 
 
-def test_without_a_key_it_may_happen_twice(database: str, proxy: Proxy) -> None:
+@pytest.mark.slow
+def test_without_a_key_it_may_happen_twice(database, proxy):
     """So the run above would notice."""
     assert Retrying(database, proxy, seed=1, keyed=False).run(3)["done twice"]

@@ -1,13 +1,8 @@
 """Answers that the network swallows: what was carried out counts once, what was not is redone."""
 
-from __future__ import annotations
-
 import asyncio
-import threading
-from collections.abc import Callable, Iterator
 from contextlib import closing
 from datetime import timedelta
-from typing import Any
 
 import psycopg
 import pytest
@@ -20,36 +15,17 @@ from pgq_sql import (
     Retry,
     Snooze,
 )
-from support.proxied_worker import PATIENCE, AnyJob, Work, all_done, at_work, both, effects
-from support.proxy import Proxy
-from support.servers import Connection, wait_until
-from support.workers import states
+from support.proxied_worker import PATIENCE, Work, all_done, async_in_lab, at_work, both, effects
+from support.servers import wait_until
+from support.workers import SECOND, states
 
-SECOND = timedelta(seconds=1)
+QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND, "max_attempts": 3}
 
 either_way = pytest.mark.parametrize("carried_out", [True, False])
 
 
-@pytest.fixture
-def client(database: str, conn: Connection) -> Iterator[Client]:
-    """Goes straight to the database."""
-    conn.execute("create table effects (job_id bigint)")
-    with Client(database) as client:
-        client.create_queue(
-            "q", visibility_timeout=60 * SECOND, retry_delay=timedelta(0), max_attempts=3
-        )
-        yield client
-
-
-@pytest.fixture(autouse=True)
-def no_thread_left() -> Iterator[None]:
-    before = set(threading.enumerate())
-    yield
-    wait_until(lambda: set(threading.enumerate()) <= before, message="the end of all threads")
-
-
-def first_run(error: Exception) -> Callable[[AnyJob], None]:
-    def act(job: AnyJob) -> None:
+def first_run(error):
+    def act(job):
         if job.attempt == 1:
             raise error
 
@@ -59,19 +35,10 @@ def first_run(error: Exception) -> Callable[[AnyJob], None]:
 class TestEnds:
     """The other ends of a run than an ack; `test_network` has that."""
 
-    @both
+    @async_in_lab
     @either_way
     @pytest.mark.parametrize("error", [ValueError(), Retry()], ids=["error", "Retry"])
-    def test_retry(
-        self,
-        client: Client,
-        conn: Connection,
-        proxy: Proxy,
-        kind: str,
-        error: Exception,
-        *,
-        carried_out: bool,
-    ) -> None:
+    def test_retry(self, client, conn, proxy, kind, error, carried_out):
         """It costs one attempt, not two."""
         client.enqueue("q")
         trap = proxy.trap("retry_many", carried_out=carried_out)
@@ -84,11 +51,9 @@ class TestEnds:
         assert (report.claimed, report.retried, report.acked, report.lost) == (2, 1, 1, 0)
         all_done(conn)
 
-    @both
+    @async_in_lab
     @either_way
-    def test_last_retry(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str, *, carried_out: bool
-    ) -> None:
+    def test_last_retry(self, client, conn, proxy, kind, carried_out):
         """After it the job is dead, and counted as such."""
         client.enqueue("q", max_attempts=1)
         trap = proxy.trap("retry_many", carried_out=carried_out)
@@ -101,11 +66,9 @@ class TestEnds:
             ("max attempts exceeded",)
         ]
 
-    @both
+    @async_in_lab
     @either_way
-    def test_dead_letter(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str, *, carried_out: bool
-    ) -> None:
+    def test_dead_letter(self, client, conn, proxy, kind, carried_out):
         client.enqueue("q")
         trap = proxy.trap("dead_letter_many", carried_out=carried_out)
         with at_work(kind, proxy.dsn, Work(act=first_run(DeadLetter("no")))) as worker:
@@ -115,11 +78,9 @@ class TestEnds:
         rows = conn.execute("select error from pgq_sql.dead_jobs").fetchall()
         assert rows == [("no",)]
 
-    @both
+    @async_in_lab
     @either_way
-    def test_snooze(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str, *, carried_out: bool
-    ) -> None:
+    def test_snooze(self, client, conn, proxy, kind, carried_out):
         client.enqueue("q")
         trap = proxy.trap("release_many", carried_out=carried_out)
         with at_work(kind, proxy.dsn, Work(act=first_run(Snooze(timedelta(hours=1))))) as worker:
@@ -133,9 +94,7 @@ class TestTransaction:
     """`job.transaction()`: business effect and ack commit together."""
 
     @both
-    def test_the_commit_was_carried_out(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str
-    ) -> None:
+    def test_the_commit_was_carried_out(self, client, conn, proxy, kind):
         """The effect is there once, the job is gone, and nothing runs again."""
         client.enqueue_many("q", list(range(3)))
         trap = proxy.trap("COMMIT", carried_out=True, times=3)
@@ -151,9 +110,7 @@ class TestTransaction:
 
     @both
     @pytest.mark.parametrize("text", ["require_lease", "insert into effects", ".ack(", "COMMIT"])
-    def test_the_commit_did_not_come_through(
-        self, client: Client, conn: Connection, proxy: Proxy, kind: str, text: str
-    ) -> None:
+    def test_the_commit_did_not_come_through(self, client, conn, proxy, kind, text):
         """Neither effect nor ack: the job runs again."""
         client.enqueue_many("q", list(range(3)))
         trap = proxy.trap(text, carried_out=False, times=2)
@@ -168,33 +125,28 @@ class TestTransaction:
         all_done(conn)
 
 
-def produce(kind: str, dsn: str, count: int, **options: Any) -> list[Enqueued | Exception]:
+def produce(kind, dsn, count, **options):
     """Enqueue some jobs, each by a call of its own; what was answered, or raised."""
 
-    def keep(error: Exception) -> Exception:
-        # Anything but what psycopg says would be an error of the test.
-        assert isinstance(error, psycopg.OperationalError)
-        return error
-
-    async def produce_async() -> list[Enqueued | Exception]:
-        answers: list[Enqueued | Exception] = []
+    async def produce_async():
+        answers = []
         async with AsyncClient(dsn) as client:
             for number in range(count):
                 try:
                     answers.append(await client.enqueue("q", number, **options))
-                except Exception as error:
-                    answers.append(keep(error))
+                except psycopg.OperationalError as error:
+                    answers.append(error)
         return answers
 
     if kind == "async":
         return asyncio.run(produce_async())
-    answers: list[Enqueued | Exception] = []
+    answers = []
     with Client(dsn) as client:
         for number in range(count):
             try:
                 answers.append(client.enqueue("q", number, **options))
-            except Exception as error:
-                answers.append(keep(error))
+            except psycopg.OperationalError as error:
+                answers.append(error)
     return answers
 
 
@@ -202,7 +154,7 @@ def produce(kind: str, dsn: str, count: int, **options: Any) -> list[Enqueued | 
 class TestEnqueue:
     @both
     @either_way
-    def test_alone(self, conn: Connection, proxy: Proxy, kind: str, *, carried_out: bool) -> None:
+    def test_alone(self, conn, proxy, kind, carried_out):
         """The caller learns that nothing is known; the next call has a new connection."""
         proxy.trap(".enqueue(", carried_out=carried_out)
         first, second = produce(kind, proxy.dsn, 2)
@@ -212,9 +164,7 @@ class TestEnqueue:
 
     @both
     @either_way
-    def test_with_a_dedup_key(
-        self, conn: Connection, proxy: Proxy, kind: str, *, carried_out: bool
-    ) -> None:
+    def test_with_a_dedup_key(self, conn, proxy, kind, carried_out):
         """With a key the call can be made again, whatever became of the first."""
         proxy.trap(".enqueue(", carried_out=carried_out)
         first, second = produce(kind, proxy.dsn, 2, dedup_key="k")
@@ -224,9 +174,7 @@ class TestEnqueue:
         assert len(states(conn)) == 1
 
     @either_way
-    def test_in_the_callers_transaction(
-        self, client: Client, conn: Connection, proxy: Proxy, *, carried_out: bool
-    ) -> None:
+    def test_in_the_callers_transaction(self, client, conn, proxy, carried_out):
         """Business row and job are both there, or both not."""
         trap = proxy.trap("COMMIT", carried_out=carried_out)
         with closing(psycopg.connect(proxy.dsn)) as mine:

@@ -1,38 +1,31 @@
 """Handlers that are not done in time: they are told, and their jobs end without them."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
-from collections.abc import Iterator
 from datetime import timedelta
 
 import psycopg
 import pytest
 
 from pgq_sql import (
-    AsyncRunningJob,
-    Batch,
     BatchConsumer,
-    Client,
     Consumer,
     DeadLetter,
     Report,
-    RunningJob,
     Worker,
 )
-from pgq_sql.worker import _watchdog
-from support.consumers import EFFECTS, ERRORS, NOW, run_async
-from support.servers import Connection, wait_until
+from support.consumers import EFFECTS, ERRORS, run_async
+from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE, Record, running
+from support.workers import PATIENCE, SECOND, Record, running
 
-LIMIT = timedelta(seconds=2)
+QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
+LIMIT = SECOND
 """Where a second run has to be in time: long enough for a machine that does much else."""
-TOO_SLOW = "TimeoutError: the handler was not done after 2 s"
+TOO_SLOW = "TimeoutError: the handler timed out after 1 s"
 
 
-def waiting(conn: Connection) -> object:
+def waiting(conn):
     """How many sessions wait for a lock."""
     return scalar(
         conn,
@@ -41,21 +34,11 @@ def waiting(conn: Connection) -> object:
     )
 
 
-@pytest.fixture
-def client(database: str, conn: Connection) -> Iterator[Client]:
-    conn.execute("create table effects (n integer)")
-    with Client(database) as client:
-        client.create_queue("q", retry_delay=NOW, max_attempts=3, keep_done=timedelta(days=1))
-        yield client
-
-
 class TestTimeout:
-    def test_a_thread_is_told_and_its_job_runs_again(
-        self, client: Client, conn: Connection
-    ) -> None:
-        told: list[bool] = []
+    def test_a_thread_is_told_and_its_job_runs_again(self, client, conn):
+        told = []
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             if job.attempt == 1:
                 told.append(job.lost.wait(PATIENCE))
                 # Whatever it does now counts for nothing.
@@ -68,10 +51,10 @@ class TestTimeout:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, ERRORS) == TOO_SLOW
 
-    def test_a_thread_keeps_its_place(self, client: Client) -> None:
+    def test_a_thread_keeps_its_place(self, client):
         gate, entered = threading.Event(), Record()
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             entered(job)
             assert gate.wait(PATIENCE)
 
@@ -84,12 +67,10 @@ class TestTimeout:
             gate.set()
             wait_until(lambda: worker.report.acked == 3, PATIENCE)
 
-    def test_a_coroutine_is_cancelled(
-        self, client: Client, database: str, conn: Connection
-    ) -> None:
-        cancelled: list[int] = []
+    def test_a_coroutine_is_cancelled(self, client, database, conn):
+        cancelled = []
 
-        async def handle(job: AsyncRunningJob) -> None:
+        async def handle(job):
             if job.attempt == 1:
                 try:
                     await asyncio.sleep(PATIENCE)
@@ -104,12 +85,12 @@ class TestTimeout:
         assert sorted(cancelled) == [1, 2]
         assert scalar(conn, ERRORS) == TOO_SLOW
 
-    def test_who_is_in_time_is_left_alone(self, client: Client) -> None:
+    def test_who_is_in_time_is_left_alone(self, client):
         client.enqueue_many("q", list(range(20)))
         consumer = Consumer(Record(), timeout=timedelta(seconds=60))
         assert Worker(client, {"q": consumer}).run(until_idle=True) == Report(20, 20)
 
-    def test_can_mean_death(self, client: Client) -> None:
+    def test_can_mean_death(self, client):
         client.enqueue("q")
         consumer = Consumer(
             lambda job: job.lost.wait(PATIENCE),
@@ -118,8 +99,8 @@ class TestTimeout:
         )
         assert Worker(client, {"q": consumer}).run(until_idle=True).dead == 1
 
-    def test_of_a_whole_batch(self, client: Client) -> None:
-        def handle(batch: Batch) -> None:
+    def test_of_a_whole_batch(self, client):
+        def handle(batch):
             if batch[0].attempt == 1:
                 assert all(job.lost.wait(PATIENCE) for job in batch)
 
@@ -129,11 +110,11 @@ class TestTimeout:
         assert report == Report(claimed=6, acked=3, retried=3)
 
     @pytest.mark.parametrize("idle", [True, False])
-    def test_of_a_transaction(self, client: Client, conn: Connection, idle: bool) -> None:
+    def test_of_a_transaction(self, client, conn, idle):
         """It is rolled back at once, so that it does not hold up how its job ends."""
-        refused: list[BaseException] = []
+        refused = []
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             try:
                 with job.transaction() as mine:
                     mine.execute("insert into effects values (%s)", [job.attempt])
@@ -153,15 +134,13 @@ class TestTimeout:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [2]
 
-    def test_that_the_database_cannot_note(
-        self, client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_that_the_database_cannot_note(self, client, conn, set_call_timeout):
         """Somebody holds the row of the job: the others do not wait for him for ever."""
-        monkeypatch.setattr(_watchdog.CallTimeout.__init__, "__defaults__", (1.0,))
+        set_call_timeout(0.5)
         client.create_queue("r")
         quick = Record()
 
-        def handle(_: RunningJob) -> None:
+        def handle(_):
             conn.execute("begin")
             conn.execute("select from pgq_sql.job for update")
 

@@ -1,23 +1,19 @@
 """Whatever a handler raises, its job ends as it should, and the worker works on."""
 
-from __future__ import annotations
-
-from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from datetime import timedelta
 
-import pytest
-
-from pgq_sql import Client
 from support import unusual_raisers
-from support.proxied_worker import PATIENCE, AnyJob, Work, at_work, both
-from support.servers import Connection, wait_until
-from support.unusual_exceptions import HOUR, Case
+from support.proxied_worker import PATIENCE, Work, at_work, both
+from support.servers import wait_until
+from support.unusual_exceptions import HOUR
 
-CASES: Mapping[str, Case] = unusual_raisers.ALL
+CASES = unusual_raisers.ALL
 
 LIMIT = 4000
 """Characters that are kept of an error."""
+
+QUEUE_OPTIONS = {"retry_delay": HOUR, "visibility_timeout": timedelta(minutes=5)}
 
 ORDINARY = "an ordinary job"
 
@@ -35,37 +31,24 @@ select from pgq_sql.jobs where state = 'running' or run_at < clock_timestamp() +
 class Acts(Work):
     """Does what the case says that the payload names; once, if it is run again."""
 
-    def __init__(self) -> None:
+    def __init__(self):
         super().__init__(act=self.do)
-        self.done: set[object] = set()
+        self.done = set()
 
-    def do(self, job: AnyJob) -> object:
+    def do(self, job):
         if job.payload == ORDINARY or job.payload in self.done:
             return None
         self.done.add(job.payload)
         return CASES[job.payload].act()
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q", retry_delay=HOUR, visibility_timeout=timedelta(minutes=5))
-        yield client
-
-
-def judge(
-    client: Client,
-    conn: Connection,
-    kind: str,
-    names: Collection[str],
-    patience: float = PATIENCE,
-) -> list[str]:
+def judge(client, conn, kind, names, patience=PATIENCE):
     """Run these cases through a worker; the answer is what is wrong with the ends of the jobs."""
     client.enqueue_many("q", list(names))
     work = Acts()
-    wrong: list[str] = []
+    wrong = []
 
-    def ended() -> bool:
+    def ended():
         soon = conn.execute(SOON).rowcount
         return not soon and work.done >= set(names)
 
@@ -92,15 +75,17 @@ def judge(
         if len(text) > LIMIT:
             wrong.append(f"{name}: {len(text)} characters")
         wrong += [
-            f"{name}: {says!r} not in {text[:80]!r}" for says in case.says if says not in text
+            f"{name}: {expected_text!r} not in {text[:80]!r}"
+            for expected_text in case.expected_text
+            if expected_text not in text
         ]
     return wrong
 
 
-def test_there_are_enough() -> None:
+def test_there_are_enough():
     assert len(CASES) >= 200
 
 
 @both
-def test_all(client: Client, conn: Connection, kind: str) -> None:
+def test_all(client, conn, kind):
     assert judge(client, conn, kind, list(CASES)) == []

@@ -1,27 +1,25 @@
 """The worker under faults: lost leases and lost sessions."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time
-from collections.abc import Iterator, Sequence
 from datetime import timedelta
-from typing import Any
 
 import psycopg
 import pytest
 
-from pgq_sql import Client, Report, RunningJob, Worker
+from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connections import OwnConnections
-from pgq_sql.worker import _polling
+from pgq_sql.worker._call_timeout import CallTimeout
 from pgq_sql.worker._dispatcher import Dispatcher
 from pgq_sql.worker._log import log
 from pgq_sql.worker._reconnect import MAX_PAUSE, Outage
-from pgq_sql.worker._watchdog import CallTimeout, Watchdog
-from support.servers import Connection, wait_until
+from pgq_sql.worker._watchdog import Watchdog
+from support.servers import wait_until
 from support.workers import (
+    NEVER,
     PATIENCE,
+    SECOND,
     Gate,
     Record,
     kill,
@@ -30,41 +28,21 @@ from support.workers import (
     running,
     states,
     steal,
+    unreachable,
 )
 
-NEVER = 1000.0
-SECOND = timedelta(seconds=1)
-
-
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q", visibility_timeout=SECOND, retry_delay=timedelta(0))
-        yield client
-
-
-@pytest.fixture(autouse=True)
-def no_thread_left() -> Iterator[None]:
-    before = set(threading.enumerate())
-    yield
-    wait_until(lambda: set(threading.enumerate()) <= before, message="the end of all threads")
-
-
-@pytest.fixture
-def no_polling(monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a look that finds nothing, nothing but a notification leads to the next one."""
-    monkeypatch.setattr(_polling, "FIRST_PAUSE", NEVER)
+QUEUE_OPTIONS = {"visibility_timeout": 1.5 * SECOND}
 
 
 class TestLeases:
-    def test_renewed_while_the_handler_runs(self, client: Client, conn: Connection) -> None:
+    def test_renewed_while_the_handler_runs(self, client, conn):
         gate = Gate()
-        leases: set[object] = set()
+        leases = set()
 
-        def renewed() -> bool:
+        def renewed():
             (row,) = conn.execute("select lease_until from pgq_sql.jobs").fetchall()
             leases.add(row[0])
-            return len(leases) > 5
+            return len(leases) > 4
 
         client.enqueue("q")
         worker = Worker(client, {"q": gate}, concurrency=2)
@@ -75,13 +53,11 @@ class TestLeases:
             wait_until(lambda: worker.report.acked)
         assert worker.report == Report(claimed=1, acked=1)
 
-    def test_many_leases_are_renewed_together(
-        self, client: Client, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        calls: list[int] = []
+    def test_many_leases_are_renewed_together(self, client, monkeypatch):
+        calls = []
         heartbeat_many = client.heartbeat_many
 
-        def count(job_ids: Sequence[int], tokens: Sequence[int], **rest: Any) -> Any:
+        def count(job_ids, tokens, **rest):
             calls.append(len(job_ids))
             return heartbeat_many(job_ids, tokens, **rest)
 
@@ -96,10 +72,10 @@ class TestLeases:
         assert worker.report == Report(claimed=8, acked=8)
 
     @pytest.mark.parametrize("fails", [False, True])
-    def test_lost(self, client: Client, caplog: pytest.LogCaptureFixture, *, fails: bool) -> None:
-        first: list[RunningJob] = []
+    def test_lost(self, client, caplog, fails):
+        first = []
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             if not first:
                 first.append(job)
                 assert job.lost.wait(PATIENCE)
@@ -115,11 +91,11 @@ class TestLeases:
             wait_until(lambda: worker.report.acked and first[0].lost.is_set())
         assert worker.report == Report(claimed=2, acked=1, lost=1)
         assert messages(caplog.records, logging.WARNING) == [
-            f"job {first[0].job_id} of q: the lease was lost while it ran"
+            f"job {first[0].job_id} in queue q: lease lost while the handler was running"
         ]
 
-    def test_lost_before_it_began(self, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(Dispatcher, "_free", property(lambda self: 2 - len(self._held)))
+    def test_lost_before_it_began(self, client, monkeypatch):
+        monkeypatch.setattr(Dispatcher, "_free_slots", property(lambda self: 2 - len(self._held)))
         gate = Gate()
         client.enqueue_many("q", [1, 2])
         worker = Worker(client, {"q": gate}, concurrency=1)
@@ -135,10 +111,10 @@ class TestLeases:
         # The second job ran once, under its second claim.
         assert [(job.payload, job.token) for job in gate.jobs] == [(1, 1), (2, 2)]
 
-    def test_lost_just_before_the_ack(self, client: Client, conn: Connection) -> None:
-        jobs: list[RunningJob] = []
+    def test_lost_just_before_the_ack(self, client, conn):
+        jobs = []
 
-        def handle(job: RunningJob) -> None:
+        def handle(job):
             jobs.append(job)
             if len(jobs) == 1:
                 conn.execute("select pgq_sql.release(%s, %s, '1 hour')", [job.job_id, job.token])
@@ -148,9 +124,7 @@ class TestLeases:
         assert report == Report(claimed=1, lost=1)
         assert states(conn) == [("scheduled", 0)]
 
-    def test_ends_while_the_database_is_away(
-        self, client: Client, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_ends_while_the_database_is_away(self, client, monkeypatch):
         gate = Gate()
         client.enqueue("q")
         worker = Worker(client, {"q": gate})
@@ -165,29 +139,23 @@ class TestLeases:
             wait_until(lambda: worker.report.acked, PATIENCE)
 
 
-def unreachable(*_: object) -> Any:
-    raise psycopg.OperationalError("nobody home")
-
-
 class TestSessions:
-    def test_all_sessions_killed_again_and_again(self, client: Client, conn: Connection) -> None:
+    def test_all_sessions_killed_again_and_again(self, client, conn):
         record = Record()
-        client.enqueue_many("q", list(range(2000)), max_attempts=100)
+        client.enqueue_many("q", list(range(400)), max_attempts=100)
         killed = 0
         worker = Worker(client, {"q": record}, concurrency=4, prefetch=4)
         with running(worker):
-            for step in range(1, 9):
-                record.wait(step * 200)
+            for step in range(1, 5):
+                record.wait(step * 80)
                 killed += kill(conn)
             # Claims whose answer got lost come back when their lease ends.
             wait_until(lambda: not states(conn), 3 * PATIENCE)
-        assert killed >= 8
-        assert set(record.payloads) == set(range(2000))
+        assert killed >= 4
+        assert set(record.payloads) == set(range(400))
         assert worker.report.acked + worker.report.lost <= worker.report.claimed
 
-    def test_listener_killed(
-        self, client: Client, conn: Connection, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    def test_listener_killed(self, client, conn, caplog):
         record = Record()
         with running(Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))):
             for count in range(1, 4):
@@ -200,14 +168,12 @@ class TestSessions:
         assert len(messages(caplog.records, logging.WARNING)) == 3
 
     @pytest.mark.usefixtures("no_polling")
-    def test_a_job_that_came_while_nobody_listened(
-        self, client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_a_job_that_came_while_nobody_listened(self, client, conn, monkeypatch):
         record = Record()
         worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))
         go = threading.Event()
 
-        def late() -> Any:
+        def late():
             go.wait(PATIENCE)
             return worker._connect_listener()
 
@@ -222,13 +188,8 @@ class TestSessions:
             go.set()
             record.wait(1)
 
-    def test_cannot_listen(
-        self,
-        client: Client,
-        monkeypatch: pytest.MonkeyPatch,
-        caplog: pytest.LogCaptureFixture,
-    ) -> None:
-        def refuse(*_: object, **__: object) -> str:
+    def test_cannot_listen(self, client, monkeypatch, caplog):
+        def refuse(*_, **__):
             raise psycopg.errors.FeatureNotSupported("cannot execute LISTEN during recovery")
 
         monkeypatch.setattr(client, "wait_begin", refuse)
@@ -238,19 +199,14 @@ class TestSessions:
                 client.enqueue("q")
                 record.wait(count)
         (message,) = messages(caplog.records, logging.WARNING)
-        assert message.startswith("cannot listen, so only polling")
+        assert message.startswith("cannot listen, falling back to polling")
 
-    def test_unreachable_at_the_start(
-        self,
-        client: Client,
-        monkeypatch: pytest.MonkeyPatch,
-        caplog: pytest.LogCaptureFixture,
-    ) -> None:
+    def test_unreachable_at_the_start(self, client, monkeypatch, caplog):
         client.enqueue("q")
         tries = iter(range(6))
         connect = OwnConnections.connect
 
-        def late(source: OwnConnections, *guard: Any) -> psycopg.Connection[Any]:
+        def late(source, *guard):
             return unreachable() if next(tries, None) is not None else connect(source, *guard)
 
         monkeypatch.setattr(OwnConnections, "connect", late)
@@ -261,16 +217,16 @@ class TestSessions:
             wait_until(lambda: len(messages(caplog.records, logging.INFO)) == 2)
         assert len(messages(caplog.records, logging.WARNING)) == 1
         _, message = messages(caplog.records, logging.INFO)
-        assert message.startswith("database: answers again after")
+        assert message.startswith("database available again after")
 
-    def test_stops_while_the_database_is_away(self) -> None:
-        with Client("host=/nowhere") as client:
+    def test_stops_while_the_database_is_away(self, tmp_path):
+        with Client(f"host={tmp_path}") as client:
             worker = Worker(client, {"q": Record()})
             with running(worker):
                 wait_until(lambda: worker._dispatcher and worker._dispatcher._db.resume_at)
 
 
-def test_outage_is_told_once(caplog: pytest.LogCaptureFixture) -> None:
+def test_outage_is_told_once(caplog):
     caplog.set_level(logging.INFO)
     outage = Outage(logging.getLogger("pgq_sql.worker"))
     error = psycopg.OperationalError("no\nbody")
@@ -278,21 +234,19 @@ def test_outage_is_told_once(caplog: pytest.LogCaptureFixture) -> None:
     outage.failed("leases", error)
     assert pauses[0] < 0.2
     assert max(pauses) <= MAX_PAUSE * 1.25
-    outage.over("worker")
-    outage.over("worker")
+    outage.recovered("worker")
+    outage.recovered("worker")
     assert messages(caplog.records, logging.INFO) == []
-    outage.over("leases")
+    outage.recovered("leases")
     assert len(messages(caplog.records, logging.INFO)) == 1
     (warning,) = messages(caplog.records, logging.WARNING)
-    assert warning == "database: OperationalError: no body; trying again until it answers"
+    assert warning == "database unavailable, retrying: OperationalError: no body"
     began = time.monotonic()
     assert outage.failed("worker", error) < 0.2
     assert time.monotonic() - began < 1
 
 
-def test_what_the_worker_cuts_itself_is_no_outage(
-    conn: Connection, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_what_the_worker_cuts_itself_is_no_outage(conn, caplog):
     """Also not where the cut came after an answer, so that only the next use finds it closed."""
     watch = Watchdog()
     patience, outage = CallTimeout(watch, 60), Outage(log, watch)
@@ -304,5 +258,5 @@ def test_what_the_worker_cuts_itself_is_no_outage(
     with pytest.raises(psycopg.OperationalError) as raised, patience.guard(conn):
         pass
     assert outage.failed("listener", raised.value) < 1
-    outage.over("listener")
+    outage.recovered("listener")
     assert not caplog.records

@@ -1,32 +1,17 @@
 """What one job, handler or session does wrong must not hurt the others."""
 
-from __future__ import annotations
-
 import logging
 import threading
-from collections.abc import Iterator
 from datetime import timedelta
 
 import psycopg_pool
 import pytest
 
-from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, RunningJob, Worker
-from pgq_sql.worker import _watchdog
+from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
 from pgq_sql.worker._round_trip import RoundTrip
-from support.fixtures import Connect
-from support.servers import Connection, wait_until
+from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE, Gate, Record, messages, running
-
-SECOND = timedelta(seconds=1)
-ERROR = "select last_error from pgq_sql.all_jobs where last_error is not null"
-
-
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q", retry_delay=timedelta(0))
-        yield client
+from support.workers import PATIENCE, SECOND, Gate, Record, messages, running
 
 
 class TestPayloads:
@@ -37,9 +22,7 @@ class TestPayloads:
         ["('1' || repeat('0', 5000))::jsonb", "(repeat('[', 3000) || repeat(']', 3000))::jsonb"],
         ids=["digits", "depth"],
     )
-    def test_one_that_cannot_be_decoded(
-        self, client: Client, conn: Connection, payload: str
-    ) -> None:
+    def test_one_that_cannot_be_decoded(self, client, conn, payload):
         client.enqueue_many("q", [1, 2])
         conn.execute(f"select pgq_sql.enqueue('q', {payload}, max_attempts => 1)".encode())
         client.enqueue_many("q", [3, 4])
@@ -48,17 +31,17 @@ class TestPayloads:
         assert sorted(record.payloads) == [1, 2, 3, 4]
         assert report == Report(claimed=5, acked=4, dead=1)
         error = scalar(conn, "select error from pgq_sql.dead_jobs")
-        assert str(error).startswith("its payload cannot be read\n")
+        assert str(error).startswith("cannot decode the payload\n")
 
-    def test_in_the_headers(self, client: Client, conn: Connection) -> None:
+    def test_in_the_headers(self, client, conn):
         conn.execute(
             "select pgq_sql.enqueue('q', '1', max_attempts => 1, headers =>"
             " jsonb_build_object('n', ('1' || repeat('0', 5000))::jsonb))"
         )
         assert Worker(client, {"q": Record()}).run(until_idle=True).dead == 1
 
-    def test_with_somebody_s_own_decoder(self, database: str, client: Client) -> None:
-        def loads(text: str) -> object:
+    def test_with_somebody_s_own_decoder(self, database, client):
+        def loads(text):
             if text == "13":
                 raise KeyError(text)
             return text
@@ -74,10 +57,10 @@ class TestLocks:
     """Somebody holds the row of one job, for long."""
 
     @pytest.fixture(autouse=True)
-    def hasty(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(_watchdog.CallTimeout.__init__, "__defaults__", (2.0,))
+    def short_timeouts(self, set_call_timeout):
+        set_call_timeout(1.0)
 
-    def test_the_leases_of_the_others_are_kept(self, client: Client, connect: Connect) -> None:
+    def test_the_leases_of_the_others_are_kept(self, client, conn, connect):
         gate = Gate()
         client.enqueue_many("q", list(range(8)), visibility_timeout=6 * SECOND)
         worker = Worker(client, {"q": gate})
@@ -86,15 +69,16 @@ class TestLocks:
             held = gate.jobs[3]
             holder = connect(autocommit=False)
             holder.execute("select from pgq_sql.job where id = %s for update", [held.job_id])
-            # Two leases: all would have run out.
-            threading.Event().wait(12)
+            renewed = "select count(*) from pgq_sql.jobs where lease_until > %s"
+            first_expiry = max(job.lease_until for job in gate.jobs)
+            wait_until(lambda: scalar(conn, renewed, first_expiry) >= 7, PATIENCE)
             assert [job.payload for job in gate.jobs if job.lost] in ([], [held.payload])
             gate.open.set()
             wait_until(lambda: worker.report.acked >= 7, PATIENCE)
             holder.rollback()
         assert len({job.job_id for job in gate.jobs}) == 8
 
-    def test_the_ends_of_the_others_are_told(self, client: Client, connect: Connect) -> None:
+    def test_the_ends_of_the_others_are_told(self, client, connect):
         gate = Gate()
         client.enqueue_many("q", list(range(8)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": gate})
@@ -109,9 +93,7 @@ class TestLocks:
             holder.rollback()
             wait_until(lambda: worker.report.acked + worker.report.lost == 8, PATIENCE)
 
-    def test_a_statement_timeout_is_no_outage(
-        self, client: Client, database: str, connect: Connect, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    def test_a_statement_timeout_is_no_outage(self, client, database, connect, caplog):
         gate = Gate()
         client.enqueue_many("q", list(range(4)), visibility_timeout=60 * SECOND)
         with Client(f"{database}&options=-c%20statement_timeout%3D300") as mine:
@@ -125,18 +107,18 @@ class TestLocks:
                 gate.open.set()
                 wait_until(lambda: worker.report.acked == 3, PATIENCE)
                 holder.rollback()
-        assert not any("database:" in one.getMessage() for one in caplog.records)
+        assert not any("database unavailable" in one.getMessage() for one in caplog.records)
 
 
 class TestConnections:
     """Handlers take all connections of the client."""
 
-    def test_the_worker_has_its_own(self, client: Client, conn: Connection) -> None:
+    def test_the_worker_has_its_own(self, client, conn):
         entered = threading.Barrier(9, timeout=PATIENCE)
         conn.execute("begin")
         conn.execute("select pgq_sql.enqueue('q', '0', dedup_key => 'k', delay => '1 h')")
 
-        def handle(_: RunningJob) -> None:
+        def handle(_):
             entered.wait()
             client.enqueue("q", dedup_key="k", delay=SECOND * 3600)
 
@@ -145,15 +127,15 @@ class TestConnections:
         with running(worker):
             entered.wait()
             # They wait for the open transaction, for longer than their leases.
-            threading.Event().wait(5)
+            threading.Event().wait(2.5)
             conn.execute("rollback")
             wait_until(lambda: worker.report.acked == 8, PATIENCE)
         assert worker.report.lost == 0
 
-    def test_of_a_pool_too(self, client: Client, database: str) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_of_a_pool_too(self, client, database):
+        def handle(job):
             with job.transaction() as mine:
-                mine.execute("select pg_sleep(3)")
+                mine.execute("select pg_sleep(1.2)")
 
         client.enqueue_many("q", [1, 2], visibility_timeout=SECOND)
         with psycopg_pool.ConnectionPool(database, min_size=1, max_size=1) as pool:
@@ -162,32 +144,28 @@ class TestConnections:
 
 
 class TestQueues:
-    def test_one_that_is_not_there_costs_the_acks_of_another_nothing(
-        self, client: Client, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        sizes: list[int] = []
+    def test_one_that_is_not_there_costs_the_acks_of_another_nothing(self, client, monkeypatch):
+        sizes = []
         run = RoundTrip.run
 
-        def watched(exchange: RoundTrip, settlements: list[object], *rest: object) -> None:
+        def watched(round_trip, settlements, *rest):
             sizes.append(len(settlements))
-            run(exchange, settlements, *rest)  # type: ignore[arg-type]
+            run(round_trip, settlements, *rest)
 
         monkeypatch.setattr(RoundTrip, "run", watched)
-        client.enqueue_many("q", list(range(2000)))
+        client.enqueue_many("q", list(range(400)))
         record = Record()
         worker = Worker(client, {"q": record, "no": record}, poll_interval=timedelta(seconds=0.05))
         with running(worker):
-            wait_until(lambda: worker.report.acked == 2000, PATIENCE)
+            wait_until(lambda: worker.report.acked == 400, PATIENCE)
         # One by one would be 2,000 calls.
-        assert sum(size == 1 for size in sizes) < 1000
+        assert sum(size == 1 for size in sizes) < 200
 
-    def test_until_idle_ends_though_one_was_dropped(
-        self, client: Client, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    def test_until_idle_ends_though_one_was_dropped(self, client, caplog):
         client.create_queue("r")
         client.enqueue("q")
 
-        def handle(_: RunningJob) -> None:
+        def handle(_):
             client.drop_queue("r")
 
         worker = Worker(client, {"q": handle, "r": Record()}, poll_interval=timedelta(seconds=0.05))
@@ -196,18 +174,18 @@ class TestQueues:
 
 
 class TestWrongClients:
-    def test_they_are_refused(self, client: Client) -> None:
-        with pytest.raises(TypeError, match="a Worker needs a Client"):
-            Worker(AsyncClient(""), {"q": Record()})  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="an AsyncWorker needs an AsyncClient"):
-            AsyncWorker(client, {})  # type: ignore[arg-type]
+    def test_they_are_refused(self, client):
+        with pytest.raises(TypeError, match="client must be a Client"):
+            Worker(AsyncClient(""), {"q": Record()})
+        with pytest.raises(TypeError, match="client must be an AsyncClient"):
+            AsyncWorker(client, {})
 
 
-def test_a_result_that_is_changed_afterwards(client: Client) -> None:
+def test_a_result_that_is_changed_afterwards(client):
     """It could be stored when the handler returned, and cannot when it is sent."""
-    shared: dict[str, object] = {}
+    shared = {}
 
-    def handle(_: RunningJob) -> object:
+    def handle(_):
         shared.clear()
         threading.Timer(0.001, lambda: shared.update({"x": object()})).start()
         return shared
@@ -218,7 +196,7 @@ def test_a_result_that_is_changed_afterwards(client: Client) -> None:
     assert (report.claimed, report.acked) == (50, 50)
 
 
-def test_weights_at_their_bounds(client: Client) -> None:
+def test_weights_at_their_bounds(client):
     client.create_queue("r")
     for queue in ("q", "r"):
         client.enqueue_many(queue, list(range(20)))

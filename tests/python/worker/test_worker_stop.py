@@ -1,37 +1,27 @@
 """How a worker ends: what runs is finished, the rest is given back, and nothing is left behind."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client, Report, RunningJob, Worker
+from pgq_sql import Report, Worker
 from pgq_sql.worker._dispatcher import Dispatcher
-from support.servers import Connection, wait_until
+from support.servers import wait_until
 from support.workers import PATIENCE, Gate, Record, running, states
 
 
 @pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-@pytest.fixture
-def greedy(monkeypatch: pytest.MonkeyPatch) -> None:
+def greedy(monkeypatch):
     """Let a worker hold five jobs, however slow its handlers are."""
-    monkeypatch.setattr(Dispatcher, "_free", property(lambda self: 5 - len(self._held)))
+    monkeypatch.setattr(Dispatcher, "_free_slots", property(lambda self: 5 - len(self._held)))
 
 
-def test_what_runs_is_finished(client: Client, conn: Connection) -> None:
+def test_what_runs_is_finished(client, conn):
     gate = Gate()
     client.enqueue_many("q", [1, 2, 3])
     worker = Worker(client, {"q": gate}, concurrency=2)
@@ -45,7 +35,7 @@ def test_what_runs_is_finished(client: Client, conn: Connection) -> None:
 
 
 @pytest.mark.usefixtures("greedy")
-def test_what_has_not_begun_is_given_back_at_once(client: Client, conn: Connection) -> None:
+def test_what_has_not_begun_is_given_back_at_once(client, conn):
     gate = Gate()
     client.enqueue_many("q", list(range(5)))
     worker = Worker(client, {"q": gate}, concurrency=1)
@@ -63,10 +53,10 @@ def test_what_has_not_begun_is_given_back_at_once(client: Client, conn: Connecti
 
 
 @pytest.mark.usefixtures("greedy")
-def test_what_is_not_finished_in_time_is_given_back(client: Client, conn: Connection) -> None:
+def test_what_is_not_finished_in_time_is_given_back(client, conn):
     gate, late = Gate(), threading.Event()
 
-    def slow(job: RunningJob) -> None:
+    def slow(job):
         gate(job)
         # It was told, and takes its time.
         assert job.lost.is_set()
@@ -79,21 +69,20 @@ def test_what_is_not_finished_in_time_is_given_back(client: Client, conn: Connec
     assert worker.report == Report(claimed=5, released=5)
     assert states(conn) == 5 * [("ready", 0)]
     late.set()
-    wait_until(lambda: not [t for t in threading.enumerate() if t.name.startswith("pgq-")])
 
 
-def test_at_once(client: Client, conn: Connection) -> None:
+def test_at_once(client, conn):
     late = threading.Event()
-    begun = threading.Event()
+    started = threading.Event()
 
-    def slow(_: RunningJob) -> None:
-        begun.set()
+    def slow(_):
+        started.set()
         late.wait(PATIENCE)
 
     client.enqueue("q")
     worker = Worker(client, {"q": slow})
     with running(worker) as future:
-        begun.wait(PATIENCE)
+        started.wait(PATIENCE)
         worker.stop()
         assert not future.done()
         worker.stop(now=True)
@@ -101,16 +90,13 @@ def test_at_once(client: Client, conn: Connection) -> None:
     # Its lease runs out: nothing was asked of the database any more.
     assert states(conn) == [("running", 1)]
     late.set()
-    wait_until(lambda: not [t for t in threading.enumerate() if t.name.startswith("pgq-")])
 
 
-def test_an_exception_in_the_loop_gives_all_back(
-    client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_exception_in_the_loop_gives_all_back(client, conn, monkeypatch):
     gate = Gate()
     client.enqueue("q")
 
-    def interrupt(*_: object) -> None:
+    def interrupt(*_):
         gate.wait(1)
         raise KeyboardInterrupt
 
@@ -118,7 +104,6 @@ def test_an_exception_in_the_loop_gives_all_back(
     with pytest.raises(KeyboardInterrupt):
         Worker(client, {"q": gate}).run()
     assert states(conn) == [("ready", 0)]
-    wait_until(lambda: not [t for t in threading.enumerate() if t.name.startswith("pgq-")])
 
 
 SCRIPT = """
@@ -132,7 +117,7 @@ def handle(job):
     finish.wait()
 
 class Loud(Worker):
-    def stop(self, *, now=False):
+    def stop(self, now=False):
         super().stop(now=now)
         print("stopping", now, flush=True)
 
@@ -150,7 +135,7 @@ print(report, flush=True)
 class Process:
     """A worker in a process of its own, that says what it does."""
 
-    def __init__(self, database: str) -> None:
+    def __init__(self, database):
         self.process = subprocess.Popen(
             [sys.executable, "-X", "dev", "-c", SCRIPT, database],
             stdin=subprocess.PIPE,
@@ -164,10 +149,10 @@ class Process:
         self.stdin, self.stdout = self.process.stdin, self.process.stdout
         self.stderr = self.process.stderr
 
-    def hears(self, line: str) -> None:
+    def hears(self, line):
         assert self.stdout.readline().strip() == line
 
-    def end(self, word: str = "") -> tuple[int, str]:
+    def end(self, word=""):
         """Let the handler finish, if there is a word; the answer is exit code and last words."""
         self.stdin.write(word)
         self.stdin.close()
@@ -176,10 +161,10 @@ class Process:
         assert err == ""
         return self.process.wait(PATIENCE), out.strip()
 
-    def __enter__(self) -> Process:
+    def __enter__(self):
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, *_):
         self.process.kill()
         self.process.wait()
         for stream in (self.stdin, self.stdout, self.stderr):
@@ -187,7 +172,7 @@ class Process:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_signal(client: Client, database: str, conn: Connection, number: signal.Signals) -> None:
+def test_signal(client, database, conn, number):
     client.enqueue_many("q", [1, 2])
     with Process(database) as process:
         process.hears("begun")
@@ -197,7 +182,7 @@ def test_signal(client: Client, database: str, conn: Connection, number: signal.
     assert states(conn) == [("ready", 0)]
 
 
-def test_second_signal(client: Client, database: str, conn: Connection) -> None:
+def test_second_signal(client, database, conn):
     client.enqueue("q")
     with Process(database) as process:
         process.hears("begun")
@@ -210,23 +195,21 @@ def test_second_signal(client: Client, database: str, conn: Connection) -> None:
     assert states(conn) == [("running", 1)]
 
 
-def test_signal_just_before_the_sleep(
-    client: Client, conn: Connection, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_signal_just_before_the_sleep(client, conn, monkeypatch):
     """The loop has looked, and is about to wait: it must not wait for another word."""
     client.enqueue("q")
     gate = Gate()
-    look = Dispatcher._next_act
-    told: list[bool] = []
+    look = Dispatcher._next_action_at
+    told = []
 
-    def interrupted(self: Dispatcher) -> float:
+    def interrupted(self):
         answer = look(self)
         if gate.jobs and self._draining not in told:
             told.append(self._draining)
             signal.raise_signal(signal.SIGTERM)
         return answer
 
-    monkeypatch.setattr(Dispatcher, "_next_act", interrupted)
+    monkeypatch.setattr(Dispatcher, "_next_action_at", interrupted)
     began = time.monotonic()
     report = Worker(client, {"q": gate}, concurrency=1).run(signals=True)
     took = time.monotonic() - began
@@ -237,8 +220,7 @@ def test_signal_just_before_the_sleep(
     assert states(conn) == [("running", 1)]
 
 
-def test_killed_worker_loses_nothing(client: Client, database: str, conn: Connection) -> None:
-    conn.execute("select pgq_sql.create_queue('short')")
+def test_killed_worker_loses_nothing(client, database, conn):
     client.enqueue("q", 1)
     with Process(database) as process:
         process.hears("begun")
@@ -252,16 +234,16 @@ def test_killed_worker_loses_nothing(client: Client, database: str, conn: Connec
     assert record.jobs[0].attempt == 2
 
 
-def test_handlers_of_the_process_come_back(client: Client) -> None:
+def test_handlers_of_the_process_come_back(client):
     before = signal.getsignal(signal.SIGTERM)
     Worker(client, {"q": Record()}).run(signals=True, until_idle=True)
     assert signal.getsignal(signal.SIGTERM) is before
 
 
-def test_signals_need_the_main_thread(client: Client) -> None:
-    errors: list[BaseException] = []
+def test_signals_need_the_main_thread(client):
+    errors = []
 
-    def run() -> None:
+    def run():
         try:
             Worker(client, {"q": Record()}).run(signals=True)
         except ValueError as error:

@@ -1,23 +1,18 @@
 """`job.transaction()`: what a handler does and its job's ack commit together, or neither does."""
 
-from __future__ import annotations
-
 import asyncio
-from collections.abc import Iterator
 from dataclasses import fields
 from datetime import timedelta
 
 import psycopg
 import pytest
-from sqlalchemy import Engine, create_engine, text
+from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
 from pgq_sql import (
     AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
-    Client,
     Closed,
     Job,
     LeaseLost,
@@ -25,36 +20,33 @@ from pgq_sql import (
     RunningJob,
     Worker,
 )
-from support.servers import Connection
+from support.consumers import EFFECTS, run_async
 from support.sql import scalar
 from support.workers import PATIENCE
 
-EFFECTS = "select array_agg(n order by n) from effects"
 JOBS = "select count(*) from pgq_sql.jobs"
 WRITE = "insert into effects select 1"
+QUEUE_OPTIONS = {"max_attempts": 3}
 
 
 @pytest.fixture
-def client(database: str, conn: Connection) -> Iterator[Client]:
-    conn.execute("create table effects (n integer)")
-    with Client(database) as client:
-        client.create_queue("q", retry_delay=timedelta(0), max_attempts=3)
-        client.enqueue("q")
-        yield client
+def client(client):
+    client.enqueue("q")
+    return client
 
 
 @pytest.fixture
-def engine(database: str) -> Iterator[Engine]:
+def engine(database):
     engine = create_engine(database.replace("postgresql:", "postgresql+psycopg:", 1))
     yield engine
     engine.dispose()
 
 
-def test_both_commit(client: Client, conn: Connection) -> None:
-    def handle(job: RunningJob) -> None:
+def test_both_commit(client, conn):
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
-            assert scalar(conn, EFFECTS) is None
+            assert scalar(conn, EFFECTS) == []
         assert scalar(conn, EFFECTS) == [1]
         assert scalar(conn, JOBS) == 0
 
@@ -63,8 +55,8 @@ def test_both_commit(client: Client, conn: Connection) -> None:
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_neither_commits(client: Client, conn: Connection) -> None:
-    def handle(job: RunningJob) -> None:
+def test_neither_commits(client, conn):
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
             if job.attempt == 1:
@@ -75,10 +67,10 @@ def test_neither_commits(client: Client, conn: Connection) -> None:
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_commit_that_fails(client: Client, conn: Connection) -> None:
+def test_a_commit_that_fails(client, conn):
     """What is told is what happened: the connection is lost before the commit."""
 
-    def handle(job: RunningJob) -> None:
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
             if job.attempt == 1:
@@ -89,14 +81,14 @@ def test_a_commit_that_fails(client: Client, conn: Connection) -> None:
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_an_answer_of_the_commit_that_is_lost(client: Client, conn: Connection) -> None:
+def test_an_answer_of_the_commit_that_is_lost(client, conn):
     """It was carried out: the job is gone, its effect is there once, and nothing runs again."""
 
-    def handle(job: RunningJob) -> None:
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
         # As if the answer had not come.
-        job._transaction.ended = job._transaction.ending = False
+        job._transaction.committed = job._transaction.committing = False
         raise psycopg.OperationalError("the connection was lost")
 
     report = Worker(client, {"q": handle}).run(until_idle=True)
@@ -104,10 +96,10 @@ def test_an_answer_of_the_commit_that_is_lost(client: Client, conn: Connection) 
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_lease_that_is_lost(client: Client, conn: Connection) -> None:
-    errors: list[type] = []
+def test_a_lease_that_is_lost(client, conn):
+    errors = []
 
-    def handle(job: RunningJob) -> None:
+    def handle(job):
         if not errors:  # a release costs no attempt
             client.release(job.job_id, job.token)
         try:
@@ -123,8 +115,8 @@ def test_a_lease_that_is_lost(client: Client, conn: Connection) -> None:
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_lease_that_runs_out_in_it(client: Client, conn: Connection) -> None:
-    def handle(job: RunningJob) -> None:
+def test_a_lease_that_runs_out_in_it(client, conn):
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
             if job.attempt == 1:
@@ -136,8 +128,8 @@ def test_a_lease_that_runs_out_in_it(client: Client, conn: Connection) -> None:
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_what_comes_after_it_does_not_undo_it(client: Client, conn: Connection) -> None:
-    def handle(job: RunningJob) -> None:
+def test_what_comes_after_it_does_not_undo_it(client, conn):
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
         raise ValueError("boom")
@@ -147,11 +139,11 @@ def test_what_comes_after_it_does_not_undo_it(client: Client, conn: Connection) 
     assert scalar(conn, JOBS) == 0
 
 
-def test_renewals_after_it_do_not_count_the_job_as_lost(client: Client, conn: Connection) -> None:
+def test_renewals_after_it_do_not_count_the_job_as_lost(client, conn):
     client.enqueue("q", visibility_timeout=timedelta(seconds=2))
     conn.execute("delete from pgq_sql.job where id = 1")
 
-    def handle(job: RunningJob) -> None:
+    def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
         # A renewal comes when a third of the lease is over.
@@ -160,11 +152,11 @@ def test_renewals_after_it_do_not_count_the_job_as_lost(client: Client, conn: Co
     assert Worker(client, {"q": handle}).run(until_idle=True) == Report(claimed=1, acked=1)
 
 
-def test_as_many_at_once_as_there_are_threads(client: Client, conn: Connection) -> None:
+def test_as_many_at_once_as_there_are_threads(client, conn):
     """Renewals and acks have connections of their own beside them."""
     client.enqueue_many("q", list(range(30)))
 
-    def handle(job: RunningJob) -> None:
+    def handle(job):
         with job.transaction() as mine:
             mine.execute("select pg_sleep(0.02)")
             mine.execute(WRITE)
@@ -174,8 +166,17 @@ def test_as_many_at_once_as_there_are_threads(client: Client, conn: Connection) 
     assert scalar(conn, "select count(*) from effects") == 31
 
 
-def test_outside_of_a_worker() -> None:
-    job = RunningJob(*[None] * len(fields(Job)))  # type: ignore[arg-type]
+@pytest.mark.parametrize("statement", ["select no_such_function()", "select 1 / 0"])
+def test_handler_sql_errors_are_not_translated(client, statement):
+    def handle(job):
+        with pytest.raises(psycopg.Error), job.transaction() as mine:
+            mine.execute(statement)
+
+    assert Worker(client, {"q": handle}).run(until_idle=True) == Report(claimed=1, acked=1)
+
+
+def test_outside_of_a_worker():
+    job = RunningJob(*[None] * len(fields(Job)))
     with pytest.raises(Closed), job.transaction():
         pass
     with pytest.raises(Closed):
@@ -183,12 +184,10 @@ def test_outside_of_a_worker() -> None:
 
 
 class TestAsync:
-    def test_commit_rollback_and_after(
-        self, client: Client, conn: Connection, database: str
-    ) -> None:
+    def test_commit_rollback_and_after(self, client, conn, database):
         client.enqueue("q", "after")
 
-        async def handle(job: AsyncRunningJob) -> None:
+        async def handle(job):
             async with job.transaction() as mine:
                 await mine.execute(WRITE)
                 if job.attempt == 1 and job.payload != "after":
@@ -196,21 +195,17 @@ class TestAsync:
             if job.payload == "after":
                 raise ValueError("boom")
 
-        async def main() -> Report:
-            async with AsyncClient(database) as mine:
-                return await AsyncWorker(mine, {"q": handle}).run(until_idle=True)
-
-        assert asyncio.run(main()) == Report(claimed=3, acked=2, retried=1)
+        assert run_async(database, {"q": handle}) == Report(claimed=3, acked=2, retried=1)
         assert scalar(conn, EFFECTS) == [1, 1]
 
-    def test_cancelled_in_it(self, client: Client, conn: Connection, database: str) -> None:
+    def test_cancelled_in_it(self, client, conn, database):
         assert client is not None
 
-        async def main() -> Report:
+        async def main():
             async with AsyncClient(database) as mine:
                 began = asyncio.Event()
 
-                async def handle(job: AsyncRunningJob) -> None:
+                async def handle(job):
                     async with job.transaction() as own:
                         await own.execute(WRITE)
                         began.set()
@@ -224,17 +219,15 @@ class TestAsync:
 
         report = asyncio.run(main())
         assert (report.claimed, report.acked) == (1, 0)
-        assert scalar(conn, EFFECTS) is None
+        assert scalar(conn, EFFECTS) == []
         assert scalar(conn, JOBS) == 1
 
 
 class TestAck:
     """`job.ack(conn=…)`: with the effect in a transaction of the application's."""
 
-    def test_commits_with_the_effect(
-        self, client: Client, conn: Connection, engine: Engine
-    ) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_commits_with_the_effect(self, client, conn, engine):
+        def handle(job):
             with Session(engine) as session, session.begin():
                 session.execute(text(WRITE))
                 job.ack(conn=session)
@@ -244,8 +237,8 @@ class TestAck:
         assert report == Report(claimed=1, acked=1)
         assert (scalar(conn, EFFECTS), scalar(conn, JOBS)) == ([1], 0)
 
-    def test_rolls_back_with_it(self, client: Client, conn: Connection, engine: Engine) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_rolls_back_with_it(self, client, conn, engine):
+        def handle(job):
             with Session(engine) as session, session.begin():
                 session.execute(text(WRITE))
                 job.ack(conn=session)
@@ -256,10 +249,8 @@ class TestAck:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [1]
 
-    def test_is_refused_without_the_lease(
-        self, client: Client, conn: Connection, engine: Engine
-    ) -> None:
-        def handle(job: RunningJob) -> None:
+    def test_is_refused_without_the_lease(self, client, conn, engine):
+        def handle(job):
             if job.token == 1:
                 client.release(job.job_id, job.token)
             with Session(engine) as session, session.begin():
@@ -271,17 +262,17 @@ class TestAck:
         assert scalar(conn, EFFECTS) == [1]
 
     @pytest.mark.usefixtures("client")
-    def test_in_the_loop(self, database: str, conn: Connection) -> None:
-        async def main() -> Report:
+    def test_in_the_loop(self, database, conn):
+        async def main():
             engine = create_async_engine(database.replace("postgresql:", "postgresql+psycopg:", 1))
 
-            async def handle(job: AsyncRunningJob) -> None:
+            async def handle(job):
                 async with AsyncSession(engine) as session, session.begin():
                     await session.execute(text(WRITE))
                     await job.ack(conn=session)
 
-            async with AsyncClient(database) as asynchronous:
-                worker = AsyncWorker(asynchronous, {"q": handle})
+            async with AsyncClient(database) as async_client:
+                worker = AsyncWorker(async_client, {"q": handle})
                 report = await worker.run(until_idle=True)
             await engine.dispose()
             return report

@@ -1,0 +1,38 @@
+"""Fixtures for the worker tests."""
+
+from datetime import timedelta
+
+import pytest
+
+from pgq_sql.worker import _polling
+from pgq_sql.worker._call_timeout import CallTimeout
+from support.workers import NEVER
+
+
+@pytest.fixture(autouse=True)
+def check_threads(no_thread_left):
+    """Applies `no_thread_left` to every test in this folder."""
+
+
+@pytest.fixture
+def client(client, conn, request):
+    """A direct client whose queue "q" retries immediately and has the module's QUEUE_OPTIONS.
+
+    The database also has a table `effects` for handlers to write to.
+    """
+    options = {"retry_delay": timedelta(0), **getattr(request.module, "QUEUE_OPTIONS", {})}
+    client.alter_queue("q", **options)
+    conn.execute("create table effects (n bigint)")
+    return client
+
+
+@pytest.fixture
+def no_polling(monkeypatch):
+    """After an empty poll, only a notification triggers the next one."""
+    monkeypatch.setattr(_polling, "FIRST_PAUSE", NEVER)
+
+
+@pytest.fixture
+def set_call_timeout(monkeypatch):
+    """Sets the seconds that workers wait for a response from the database."""
+    return lambda seconds: monkeypatch.setattr(CallTimeout.__init__, "__defaults__", (seconds,))
