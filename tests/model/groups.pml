@@ -1,33 +1,34 @@
 /*
- * groups: the jobs of one group, of which one runs at a time. Claims put the others aside, and
- * whoever ends a job looks who waits. Any transaction may stay open, or roll back.
+ * One group with one slot. Claims park the backlog, and the transaction that finishes a job unparks
+ * the next one. Any transaction may stay open or roll back.
  *
- * A job may wait only if whoever ends the wait will see it. So whenever nobody is at work, the next
- * claim must find a job, if there is one and none runs. The line goes by number. A statement is one
- * step. row[j] is what was committed of job j, row[j + JOBS] the version of the transaction that
- * holds its lock.
+ * A job may be parked only if the transaction that frees the slot will see it. So when no
+ * transaction is open and no job is running, the next claim must find a job if one exists.
+ *
+ * Jobs are ordered by index. Each SQL statement is one step. row[j] is the committed version of job
+ * j, and row[j + JOBS] is the version seen by the transaction that has locked it.
  */
 #define JOBS 3
 #define CLAIMERS 2
 #define ENDERS 2
 
-/* Faults, one at a time: each leaves out a safeguard. */
+/* Each fault removes one safeguard. Define at most one. */
 #ifdef GROUP_NOT_LOCKED
 #define group_is_free true
 #else
 #define group_is_free (group_lock == 0)
 #endif
 #ifdef HOLDER_NOT_LOCKED
-#define can_rely true
+#define holder_is_lockable true
 #define is_awaited true
 #else
-#define can_rely (lockable(holder) && holds(holder))
+#define holder_is_lockable (lockable(holder) && holds(holder))
 #define is_awaited row[n].awaited
 #endif
 #ifdef LET_GO_UNAWAITED
-#define LET_GO_AWAITED 0
+#define UNPARKED_AWAITED 0
 #else
-#define LET_GO_AWAITED 1
+#define UNPARKED_AWAITED 1
 #endif
 #ifdef PASSED_OVER_FORGOTTEN
 #define PASSED_OVER 0
@@ -39,11 +40,11 @@
 #define NONE JOBS
 #define job(j) row[(j) + JOBS * (locked[j] == me)]
 #define lockable(j) (locked[j] == 0 || locked[j] == me)
-#define holds(j) (job(j).state == runs || job(j).state == given_back)
-#define waits_here(j) (job(j).state == waits)
-#define is_left(j) (row[j].state != 0 && row[j].state != gone)
+#define holds(j) (job(j).state == running || job(j).state == requeued)
+#define is_parked(j) (job(j).state == parked)
+#define is_live(j) (row[j].state != 0 && row[j].state != gone)
 
-mtype = { free, runs, given_back, waits, gone }      /* or 0: not committed */
+mtype = { ready, running, requeued, parked, gone }      /* or 0: not committed */
 
 typedef Row {
   mtype state;
@@ -52,9 +53,9 @@ typedef Row {
 Row row[2 * JOBS];
 byte locked[JOBS];
 byte group_lock;
-bit passed_over;                       /* the table of this name has a row */
-byte open;                             /* transactions */
-bit still;                             /* nobody begins another one */
+bit passed_over;                       /* the passed_over table has a row */
+byte open;                             /* number of open transactions */
+bit quiescent;                         /* no new transaction may begin */
 
 inline lock(j) {
   if
@@ -77,39 +78,39 @@ inline end_transaction(commits) {
     fi
   }
   if :: group_lock == me -> group_lock = 0 :: else fi;
-  passed_over = passed_over | (commits -> writes : takes);
-  writes = 0; takes = 0; i = 0; open--;
-  assert((row[0].state == runs) + (row[1].state == runs) + (row[2].state == runs) <= 1)
+  passed_over = passed_over | (commits -> inserts_retry : deletes_retry);
+  inserts_retry = 0; deletes_retry = 0; i = 0; open--;
+  assert((row[0].state == running) + (row[1].state == running) + (row[2].state == running) <= 1)
 }
 
-/* _unpark_group_jobs: the first one that waits, and that nobody holds, may ask once more. */
+/* _unpark_group_jobs: unparks the first parked job that is not locked. */
 inline look_again() {
   changed = 0;
   for (i : 0 .. JOBS - 1) {
     if
-    :: waits_here(i) && lockable(i) ->
-      lock(i); job(i).state = free; job(i).awaited = LET_GO_AWAITED; changed = 1;
+    :: is_parked(i) && lockable(i) ->
+      lock(i); job(i).state = ready; job(i).awaited = UNPARKED_AWAITED; changed = 1;
       break
     :: else
     fi
   }
   i = 0;
   if
-  :: !changed && (waits_here(0) || waits_here(1) || waits_here(2)) -> writes = PASSED_OVER
+  :: !changed && (is_parked(0) || is_parked(1) || is_parked(2)) -> inserts_retry = PASSED_OVER
   :: else
   fi
 }
 
-/* Who has the place, who is the first in the line, and does a claim see any of them? */
-inline look() {
+/* Finds the slot holder and the first job of the backlog, and whether any job is ready. */
+inline scan_group() {
   holder = NONE; first = NONE; seen = 0;
   for (i : 0 .. JOBS - 1) {
     if
     :: holds(i) -> holder = i
-    :: first == NONE && (job(i).state == free || job(i).state == waits) -> first = i
+    :: first == NONE && (job(i).state == ready || job(i).state == parked) -> first = i
     :: else
     fi;
-    seen = seen | (job(i).state == free)
+    seen = seen | (job(i).state == ready)
   }
   i = 0
 }
@@ -117,21 +118,21 @@ inline look() {
 /* _claim_grouped */
 inline claim() {
   if
-  :: d_step { passed_over -> passed_over = 0; takes = 1; look_again() }    /* _retry_unparks */
+  :: d_step { passed_over -> passed_over = 0; deletes_retry = 1; look_again() }    /* _retry_unparks */
   :: !passed_over
   fi;
   do
-  :: d_step {                          /* _next_in_groups, and who is next runs */
+  :: d_step {                          /* _next_in_groups, then claim that job */
       changed = 0;
-      look();
+      scan_group();
       if
-      :: holder != NONE && job(holder).state == given_back -> first = holder
-      :: holder != NONE && job(holder).state == runs -> first = NONE
+      :: holder != NONE && job(holder).state == requeued -> first = holder
+      :: holder != NONE && job(holder).state == running -> first = NONE
       :: else
       fi;
       if
-      :: first != NONE && job(first).state != waits && lockable(first) ->
-        lock(first); job(first).state = runs; taken = 1
+      :: first != NONE && job(first).state != parked && lockable(first) ->
+        lock(first); job(first).state = running; taken = 1
       :: else
       fi;
       holder = 0; first = 0; seen = 0
@@ -140,17 +141,17 @@ inline claim() {
     :: taken -> break
     :: else
     fi;
-    d_step { look() };                 /* _park_group_backlog */
+    d_step { scan_group() };                 /* _park_group_backlog */
     d_step {
       if
       :: seen && holder == NONE -> look_again()
-      :: seen && holder != NONE && can_rely ->
+      :: seen && holder != NONE && holder_is_lockable ->
 #ifndef HOLDER_NOT_LOCKED
         lock(holder); job(holder).awaited = 1;
 #endif
         for (i : 0 .. JOBS - 1) {
           if
-          :: job(i).state == free && lockable(i) -> lock(i); job(i).state = waits; changed = 1
+          :: job(i).state == ready && lockable(i) -> lock(i); job(i).state = parked; changed = 1
           :: else
           fi
         }
@@ -167,19 +168,19 @@ inline claim() {
   taken = 0; changed = 0
 }
 
-/* enqueue: it locks nothing. */
+/* enqueue deletes_retry no group or row lock. */
 active [JOBS] proctype producer() {
 end:
-  d_step { !still -> row[_pid].state = free }
+  d_step { !quiescent -> row[_pid].state = ready }
 }
 
 active [CLAIMERS] proctype claimer() {
   byte i, holder, first;
-  bit seen, taken, changed, writes, takes;
+  bit seen, taken, changed, inserts_retry, deletes_retry;
 
 end:
   do
-  :: d_step { !still && group_is_free -> group_lock = me; open++ };
+  :: d_step { !quiescent && group_is_free -> group_lock = me; open++ };
     claim();
     if
     :: d_step { end_transaction(true) }
@@ -188,30 +189,30 @@ end:
   od
 }
 
-/* ack, cancel, and whatever else ends a job; and retry, which does not. */
+/* Finishes a job (ack, cancel and similar calls) or requeues it (retry). */
 active [ENDERS] proctype ender() {
   byte i, n;
-  bit looks, changed, writes, takes;
+  bit must_unpark, changed, inserts_retry, deletes_retry;
 
 end:
   do
   :: atomic {
-      !still -> open++;
+      !quiescent -> open++;
       if
       :: n = 0
       :: n = 1
       :: n = 2
       fi;
       if
-      :: locked[n] == 0 && row[n].state == runs -> lock(n); job(n).state = given_back
-      :: locked[n] == 0 && is_left(n) -> looks = is_awaited; lock(n); job(n).state = gone
+      :: locked[n] == 0 && row[n].state == running -> lock(n); job(n).state = requeued
+      :: locked[n] == 0 && is_live(n) -> must_unpark = is_awaited; lock(n); job(n).state = gone
       :: else
       fi;
       n = 0
     };
     if
-    :: d_step { looks -> look_again(); looks = 0; changed = 0 }      /* _release_keys_and_slots */
-    :: !looks
+    :: d_step { must_unpark -> look_again(); must_unpark = 0; changed = 0 }      /* _release_keys_and_slots */
+    :: !must_unpark
     fi;
     if
     :: d_step { end_transaction(true) }
@@ -220,16 +221,16 @@ end:
   od
 }
 
-/* Nobody is at work: one last claim. */
+/* Claims once more after all other transactions have ended. */
 active proctype last() {
   byte i, holder, first;
-  bit seen, taken, changed, writes, takes;
+  bit seen, taken, changed, inserts_retry, deletes_retry;
 
-  atomic { open == 0 -> still = 1; open = 1 };
+  atomic { open == 0 -> quiescent = 1; open = 1 };
   claim();
   d_step {
     end_transaction(true);
-    assert(row[0].state == runs || row[1].state == runs || row[2].state == runs ||
-      !is_left(0) && !is_left(1) && !is_left(2))
+    assert(row[0].state == running || row[1].state == running || row[2].state == running ||
+      !is_live(0) && !is_live(1) && !is_live(2))
   }
 }

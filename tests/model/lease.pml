@@ -1,15 +1,15 @@
 /*
- * lease: one job, workers who claim it, are slow, die or settle it, a sweep, and somebody who may
- * cancel it.
+ * One job, with workers that claim it and then stall, crash or settle it, a sweep, and a cancel.
  *
- * A call locks the row, judges it and changes it, and others see that when it commits: one step
- * here. It has read the clock before, and may have waited for the lock: that is a step of its own.
- * What is rolled back was never seen. Leases run out at any time, so their length does not matter.
+ * A call locks, checks and updates the row in one step, because other transactions see nothing
+ * until it commits. Reading the clock is a separate, earlier step, because the call may wait for
+ * the lock. Rollbacks have no visible effect and are omitted. A lease may expire at any step, so
+ * its length does not matter.
  */
 #define WORKERS 3
 #define MAX_ATTEMPTS 3
 
-/* Faults, one at a time: each leaves out a safeguard. */
+/* Each fault removes one safeguard. Define at most one. */
 #ifdef TOKEN_NOT_CHECKED
 #define has_token true
 #else
@@ -26,14 +26,14 @@
 #define NEXT_TOKEN (job.token + 1)
 #endif
 #ifdef SWEEP_AT_NO_COST
-#define SPENT false
+#define EXHAUSTED false
 #else
-#define SPENT (job.attempt >= MAX_ATTEMPTS)
+#define EXHAUSTED (job.attempt >= MAX_ATTEMPTS)
 #endif
 #ifdef NO_SWEEP
-#define lapsed false
+#define lease_expired false
 #else
-#define lapsed (job.live && job.leased && !promised)
+#define lease_expired (job.live && job.leased && !unexpired)
 #endif
 
 typedef Job {
@@ -43,43 +43,43 @@ typedef Job {
   byte attempt
 }
 Job job;
-bit promised;                          /* the last lease that a worker was told has not run out */
+bit unexpired;                         /* the last lease returned to a worker is still valid */
 
-/* Not in the database: to judge by. */
-byte holder;                           /* who claimed last */
-byte runs;                             /* begun and not released */
-byte favours = 2;                      /* heartbeats and releases: else a job could live for ever */
+/* Auxiliary variables that do not exist in the database. */
+byte holder;                           /* the worker that claimed last */
+byte runs;                             /* attempts started and not released */
+byte renewals = 2;                     /* bounds heartbeats and releases, so executions end */
 
-inline give_back() { job.leased = 0; promised = 0; token = 0 }
-inline end_job() { job.live = 0; promised = 0; token = 0 }
+inline requeue() { job.leased = 0; unexpired = 0; token = 0 }
+inline end_job() { job.live = 0; unexpired = 0; token = 0 }
 
 active [WORKERS] proctype worker() {
-  byte token;                          /* 0: it has no job */
+  byte token;                          /* 0 if the worker has no job */
   bit in_time;
 
 end:
   do
   :: atomic {                          /* claim */
       token == 0 && job.live && !job.leased ->
-      assert(!promised);
+      assert(!unexpired);
       job.leased = 1; job.token = NEXT_TOKEN; job.attempt++;
-      promised = 1; token = job.token; holder = _pid; runs++;
+      unexpired = 1; token = job.token; holder = _pid; runs++;
       assert(runs <= MAX_ATTEMPTS)
     }
 
-  :: atomic { token > 0 -> token = 0 } /* it dies, and another one takes its place */
+  :: atomic { token > 0 -> token = 0 } /* the worker crashes and is replaced */
 
-  :: atomic { token > 0 -> in_time = promised };
+  :: atomic { token > 0 -> in_time = unexpired };
     atomic {
       if
       :: job.live && job.leased && has_token && was_in_time ->
         assert(holder == _pid && in_time);
         if
-        :: favours > 0 -> favours--; promised = 1          /* heartbeat */
-        :: favours > 0 -> favours--; runs--; job.attempt--; give_back()        /* release */
+        :: renewals > 0 -> renewals--; unexpired = 1          /* heartbeat */
+        :: renewals > 0 -> renewals--; runs--; job.attempt--; requeue()        /* release */
         :: end_job()                   /* ack, dead_letter */
-        :: job.attempt < MAX_ATTEMPTS -> give_back()       /* retry */
-        :: job.attempt >= MAX_ATTEMPTS -> end_job()        /* retry, in vain */
+        :: job.attempt < MAX_ATTEMPTS -> requeue()       /* retry */
+        :: job.attempt >= MAX_ATTEMPTS -> end_job()        /* retry of the last attempt */
         fi
       :: else -> token = 0             /* lost, or gone */
       fi;
@@ -89,21 +89,21 @@ end:
 }
 
 active proctype sweep() {
-  bit spent;
+  bit exhausted;
 
 end:
   do
   :: atomic {
-      lapsed -> spent = SPENT;
+      lease_expired -> exhausted = EXHAUSTED;
 #ifdef SWEEP_JUDGES_BEFORE_LOCK
     };
     atomic {
 #endif
       if
-      :: spent -> job.live = 0
+      :: exhausted -> job.live = 0
       :: else -> job.leased = 0
       fi;
-      spent = 0
+      exhausted = 0
     }
   od
 }
@@ -118,13 +118,13 @@ active proctype cancel() {
 active proctype clock() {
 end:
   do
-  :: promised -> promised = 0
+  :: unexpired -> unexpired = 0
   od
 }
 
 init {
   job.live = 1;
-  /* When nothing more can happen, the job has ended. */
+  /* When no process can take a step, the job must be finished. */
   timeout;
   assert(!job.live)
 }

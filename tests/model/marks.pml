@@ -1,71 +1,71 @@
 /*
- * marks: one lane. Producers stamp jobs and commit late, or never; claims and acks stay open and
- * may roll back; marks go on meanwhile. Claims look from the head on, sweeps from the tail to the
- * head: so no free job may come before the head, and no job at all before the tail.
+ * The watermarks of one lane. Producers commit late or never, claims and acks stay open and may
+ * roll back, and the watermarks advance concurrently. Claims scan from the head, and sweeps scan
+ * from the tail to the head. So no ready job may precede the head, and no job may precede the tail.
  *
- * The clock counts slots, and a job's place is its run_at, then its id. A statement is one step. Of
- * all marks the furthest counts here: an older one only makes claims and sweeps look at more.
+ * The clock counts time buckets, and jobs sort by (run_at, id). Each SQL statement is one step.
+ * Only the furthest watermark is modelled, because an older one merely makes scans longer.
  */
-#define JOBS 2                         /* and as many producers */
-#define LAST 2                         /* the slot in which the clock stops */
-#define PATIENCE 1                     /* slots that an open producer holds back the head */
+#define JOBS 2                         /* one producer per job */
+#define LAST 2                         /* the bucket in which the clock stops */
+#define MAX_LAG 1                      /* buckets for which a producer can hold the head back */
 
-/* Faults, one at a time: each leaves out a safeguard. */
+/* Each fault removes one safeguard. Define at most one. */
 #ifdef PRODUCERS_IGNORED
-#define held(slot) false
+#define held(bucket) false
 #else
-#define held(slot) ((announced[0] | announced[1]) >> (slot) & 1)
+#define held(bucket) ((registered[0] | registered[1]) >> (bucket) & 1)
 #endif
 #ifdef MARK_PASSES_OPEN_CLAIMS
-#define looks_free(j) (job[j].state == free && job[j].locked == 0)
+#define appears_ready(j) (job[j].state == ready && job[j].locked == 0)
 #else
-#define looks_free(j) (job[j].state == free && job[j].locked != me)
+#define appears_ready(j) (job[j].state == ready && job[j].locked != me)
 #endif
 #ifdef TAIL_PASSES_RUNNING
-#define looks_alive(j) looks_free(j)
+#define appears_live(j) appears_ready(j)
 #else
-#define looks_alive(j) (job[j].state == free || job[j].state == runs && job[j].locked != me)
+#define appears_live(j) (job[j].state == ready || job[j].state == running && job[j].locked != me)
 #endif
 #ifdef TAIL_IS_IMPATIENT
-#define SWEPT max(tail / JOBS, now - PATIENCE)
+#define SWEPT max(tail / JOBS, now - MAX_LAG)
 #else
 #define SWEPT (tail / JOBS)
 #endif
 
 #define me (_pid + 1)
-#define place(j) (job[j].run_at * JOBS + (j))
+#define position(j) (job[j].run_at * JOBS + (j))
 #define can_be_locked(j) (job[j].locked == 0 && \
-  (job[j].state == runs || job[j].state == free && place(j) >= head))
+  (job[j].state == running || job[j].state == ready && position(j) >= head))
 #define max(a, b) ((a) > (b) -> (a) : (b))
 #define min(a, b) ((a) < (b) -> (a) : (b))
 
-mtype = { free, runs, gone }           /* or 0: not committed */
+mtype = { ready, running, gone }           /* or 0: not committed */
 
 typedef Job {
   mtype state;
   byte run_at;
-  byte locked;                         /* by whom: claimed if it was free, ended if it ran */
-  bit late                             /* its producer was open for longer than the head waits */
+  byte locked;                         /* the process that is claiming or acking the job */
+  bit late                             /* its producer was open for more than MAX_LAG */
 }
 Job job[JOBS];
-byte announced[JOBS];                  /* the slots that a producer has locked, a bit each */
+byte registered[JOBS];                 /* bit mask of the buckets that each producer has locked */
 byte now, head, tail;
 
 inline check() {
   for (i : 0 .. JOBS - 1) {
-    assert(job[i].state != free || job[i].late || place(i) >= head);
-    assert(job[i].state != free && job[i].state != runs || place(i) >= tail)
+    assert(job[i].state != ready || job[i].late || position(i) >= head);
+    assert(job[i].state != ready && job[i].state != running || position(i) >= tail)
   }
   i = 0
 }
 
-/* Whatever gives a job its run_at: _register_producer, and the row, which is seen after the commit. */
+/* Any call that sets run_at: _register_producer, then a write that is visible after commit. */
 active [JOBS] proctype producer() {
-  byte clock, slot, i;
+  byte clock, bucket, i;
 
   clock = now;
   do
-  :: announced[_pid] = announced[_pid] | 1 << clock;
+  :: registered[_pid] = registered[_pid] | 1 << clock;
 #ifdef CLOCK_READ_BEFORE_LOCK
     break
 #elif defined(SLOT_NOT_CHECKED)
@@ -74,30 +74,30 @@ active [JOBS] proctype producer() {
     atomic { if :: clock == now -> break :: else -> clock = now fi }
 #endif
   od;
-  slot = clock;
+  bucket = clock;
   if
   :: clock = now                       /* not the first job of its transaction */
   :: true
   fi;
   atomic {
     if
-    :: job[_pid].state = free; job[_pid].run_at = clock; job[_pid].late = now - slot > PATIENCE
-    :: true                            /* it rolls back */
+    :: job[_pid].state = ready; job[_pid].run_at = clock; job[_pid].late = now - bucket > MAX_LAG
+    :: true                            /* rollback */
     fi;
-    announced[_pid] = 0; clock = 0; slot = 0;
+    registered[_pid] = 0; clock = 0; bucket = 0;
     check()
   }
 }
 
-/* The end of a transaction: what it has claimed runs, what it has acked is gone. */
+/* On commit, claimed jobs become running and acked jobs are deleted. */
 inline end_transaction(commits) {
   for (i : 0 .. JOBS - 1) {
     if
     :: job[i].locked == me ->
       job[i].locked = 0;
       if
-      :: commits && job[i].state == free -> job[i].state = runs
-      :: commits && job[i].state == runs -> job[i].state = gone; job[i].run_at = 0
+      :: commits && job[i].state == ready -> job[i].state = running
+      :: commits && job[i].state == running -> job[i].state = gone; job[i].run_at = 0
       :: else
       fi
     :: else
@@ -106,7 +106,7 @@ inline end_transaction(commits) {
   i = 0
 }
 
-/* claim, ack: somebody else's transactions, which are open for a while. */
+/* Claims and acks in another session, whose transactions may stay open. */
 active proctype other() {
   byte i;
 
@@ -119,58 +119,58 @@ end:
   od
 }
 
-/* _producer_horizon: the first slot from this one on that is not over, or in which a producer is open. */
+/* _producer_horizon: advances to the first bucket that is current or has an open producer. */
 inline settle() {
   do
-  :: settled < now && !held(settled) -> settled++
+  :: horizon < now && !held(horizon) -> horizon++
   :: else -> break
   od
 }
 inline test_slots() {
-  d_step { settled = max(max(head, my_head) / JOBS, now - PATIENCE); settle() }
+  d_step { horizon = max(max(head, my_head) / JOBS, now - MAX_LAG); settle() }
 }
 inline look() {
-  d_step { for (i : 0 .. JOBS - 1) { seen = seen | looks_free(i) << i } i = 0 }
+  d_step { for (i : 0 .. JOBS - 1) { seen = seen | appears_ready(i) << i } i = 0 }
 }
 
-/* A transaction that claims, acks and keeps house. Others see its marks when it commits. */
+/* Claims, acks and performs maintenance. Its watermarks become visible when it commits. */
 active proctype keeper() {
-  byte i, settled, seen, next, my_head, my_tail;
+  byte i, horizon, seen, next, my_head, my_tail;
 
 end:
   do
   :: atomic { can_be_locked(0) -> job[0].locked = me }
   :: atomic { can_be_locked(1) -> job[1].locked = me }
 
-  /* _advance_watermarks: a snapshot that began after the slots were tested. */
+  /* _advance_watermarks takes its snapshot after it has tested the bucket locks. */
 #ifdef OLD_SNAPSHOT
   :: look(); test_slots();
 #else
   :: test_slots(); look();
 #endif
     d_step {
-      next = settled * JOBS;
+      next = horizon * JOBS;
       for (i : 0 .. JOBS - 1) {
         if
-        :: seen >> i & 1 && place(i) >= max(head, my_head) -> next = min(next, place(i))
+        :: seen >> i & 1 && position(i) >= max(head, my_head) -> next = min(next, position(i))
         :: else
         fi
       }
       my_head = max(my_head, next);
-      i = 0; settled = 0; seen = 0; next = 0
+      i = 0; horizon = 0; seen = 0; next = 0
     }
 
-  :: d_step { settled = SWEPT; settle() };
+  :: d_step { horizon = SWEPT; settle() };
     d_step {                           /* _sweep_lane, which moves the tail */
-      next = min(settled * JOBS, max(head, my_head));
+      next = min(horizon * JOBS, max(head, my_head));
       for (i : 0 .. JOBS - 1) {
         if
-        :: looks_alive(i) && place(i) >= tail -> next = min(next, place(i))
+        :: appears_live(i) && position(i) >= tail -> next = min(next, position(i))
         :: else
         fi
       }
       my_tail = max(my_tail, next);
-      i = 0; settled = 0; next = 0
+      i = 0; horizon = 0; next = 0
     }
 
   :: d_step {

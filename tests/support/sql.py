@@ -10,23 +10,24 @@ from support.servers import Connection
 
 
 class Call:
-    """A call in another session that has to wait; `answer` is there once it went on."""
+    """Runs a query in a thread, so that the test can continue while the query is blocked."""
 
     def __init__(self, conn: Connection, query: str, *params: object) -> None:
-        self.answer: object = None
+        self.result: object = None
         self._thread = threading.Thread(target=self._run, args=(conn, query, params))
         self._thread.start()
 
     def _run(self, conn: Connection, query: str, params: tuple[object, ...]) -> None:
         try:
-            self.answer = scalar(conn, query, *params)
+            self.result = scalar(conn, query, *params)
         except psycopg.Error as error:
-            self.answer = error.sqlstate
+            self.result = error.sqlstate
 
     def end(self) -> object:
+        """Waits for the query and returns its first value, or the SQLSTATE that it raised."""
         self._thread.join(10)
         assert not self._thread.is_alive()
-        return self.answer
+        return self.result
 
 
 def scalar(conn: Connection, query: str, *params: object) -> object:

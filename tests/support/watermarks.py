@@ -1,36 +1,27 @@
-"""Advances the watermark of a test queue."""
+"""Advances the watermark of the test queue "q"."""
 
-from __future__ import annotations
+import time
 
-from support.servers import Connection
+from support.sql import scalar
 
-QUEUE = "q"
-
-
-def enqueue(conn: Connection, delay: str | None = None) -> int:
-    """A call with options goes another way: see enqueue.sql."""
-    query = "select job_id from pgq_sql.enqueue(%s, delay => %s)"
-    row = conn.execute(query, [QUEUE, delay]).fetchone()
-    assert row is not None
-    assert isinstance(row[0], int)
-    return row[0]
+ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 
 
-def claim(conn: Connection, n: int = 1) -> list[object]:
-    rows = conn.execute("select job_id from pgq_sql.claim(%s, 'w', %s)", [QUEUE, n]).fetchall()
+def claim(conn, n=1000):
+    rows = conn.execute("select job_id from pgq_sql.claim('q', 'w', %s)", [n])
     return [job_id for (job_id,) in rows]
 
 
-def let_slots_end(conn: Connection) -> None:
-    """Until the clock is in another slot of 100 ms, and claims may write a new mark."""
-    conn.execute("select pg_sleep(0.25)")
+def wait_for_next_bucket():
+    """Waits until the current 100 ms time bucket has ended, so a watermark can pass it."""
+    time.sleep(0.11)
 
 
-def move_the_mark(conn: Connection) -> None:
-    """Work goes on: another job comes, is claimed, and the mark follows."""
-    let_slots_end(conn)
-    other = enqueue(conn)
-    let_slots_end(conn)
-    assert other in claim(conn, 1000)
-    let_slots_end(conn)
-    claim(conn)
+def advance_watermark(conn):
+    """Enqueues and claims another job, then lets a claim move the watermark as far as it can."""
+    wait_for_next_bucket()
+    job = scalar(conn, ENQUEUE)
+    wait_for_next_bucket()
+    assert job in claim(conn)
+    wait_for_next_bucket()
+    claim(conn, 1)

@@ -1,8 +1,4 @@
-"""For pytest (`-p witness`): which functions the tests call, and no word of patches that miss.
-
-A test that plants a fault of its own into a mutant may not find the text that it changes there.
-That says nothing about the mutant.
-"""
+"""A pytest plugin that counts SQL function calls and writes them to the file in PGQ_CALLED."""
 
 from __future__ import annotations
 
@@ -13,20 +9,18 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, LiteralString
 
-import pytest
-
 from support import servers
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Iterator
+    from collections.abc import Iterator
 
 CALLS: LiteralString = "select funcname::text, calls from pg_stat_user_functions"
 
 called = Counter[str]()
 
 
-class Witnessed(servers.Server):
-    """Counts what was called in a database before it goes."""
+class TrackingServer(servers.Server):
+    """Collects a database's function statistics before dropping it."""
 
     @contextmanager
     def database(self, template: str | None = None, *, prefix: str = "pgq_test") -> Iterator[str]:
@@ -37,26 +31,16 @@ class Witnessed(servers.Server):
             yield name
             if "PGQ_CALLED" not in os.environ:
                 return
-            # A session hands in its counts when it ends.
+            # A backend flushes its statistics when it exits.
             servers.wait_until(lambda: not self.sessions(name))
             with self.admin(name) as admin:
                 called.update({str(f): int(str(n)) for f, n in admin.execute(CALLS)})
 
 
 def pytest_configure() -> None:
-    servers.Server = Witnessed  # type: ignore[misc]
+    servers.Server = TrackingServer
 
 
 def pytest_sessionfinish() -> None:
     if "PGQ_CALLED" in os.environ:
         Path(os.environ["PGQ_CALLED"]).write_text(json.dumps(called))
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call() -> Generator[None]:
-    try:
-        return (yield)
-    except AssertionError as error:
-        if "no longer contains" in str(error):
-            pytest.skip(str(error))
-        raise

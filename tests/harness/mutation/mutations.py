@@ -1,6 +1,6 @@
-"""Mutants of the SQL functions: what safety depends on, taken away at one place.
+"""Generates mutants of the SQL functions, each with one safeguard removed.
 
-They are found in sql/functions by pattern, so new code has its mutants without being asked.
+Patterns find the safeguards in sql/functions, so new code gets mutants automatically.
 """
 
 from __future__ import annotations
@@ -18,15 +18,16 @@ if TYPE_CHECKING:
 
 FUNCTIONS = ROOT / "sql" / "functions"
 
-READERS = ("doctor", "next_run_at", "_job_state")
-"""They tell and decide nothing, like all of sql/functions/inspect."""
+REPORTING_FUNCTIONS = ("doctor", "next_run_at", "_job_state")
+"""Not mutated because they only report state, like the functions in sql/functions/inspect."""
 
 Edit = tuple[int, int, str]
-"""From where to where in the source, and what stands there instead."""
+"""The start offset, the end offset and the replacement text."""
 
-ASKING = ("where", "and", "or", "on", "if", "elsif", "not", "(")
-BETWEEN = frozenset((
-    *ASKING, "when", "then", "else", "case", "end", "loop", "exit", "continue", "return", "select",
+CONDITION_STARTS = ("where", "and", "or", "on", "if", "elsif", "not", "(")
+SEPARATORS = frozenset((
+    *CONDITION_STARTS, "when", "then", "else", "case", "end", "loop",
+    "exit", "continue", "return", "select",
     "from", "order", "group", "limit", "returning", "for", "union", "having", "as", "set", "filter",
     "with", "begin", "offset", "using", "into", "by", "distinct", "exists", "between", "desc",
     "lateral", ",", ";", ":=", "=>",
@@ -37,7 +38,7 @@ LOCK = r"for (?:no key update|update|key share|share)(?: of \w+)?"
 LOCKS = re.compile(
     rf"lock|{LOCK}|_register_producer|_maintain_queue|_evaluate_group_heads|_unpark_group_jobs|_lock_queue_table"
 )
-"""After these a clock is read anew."""
+"""Code that may take locks. The clock must be read again after it."""
 LIMITS = frozenset((
     "run_at", "lease_until", "expires_at", "attempt", "max_running", "rate_limit", "group_limit",
     "settled", "slot",
@@ -52,7 +53,7 @@ CALLS = {
     "pg_try_advisory_xact_lock": "true",
     "pg_advisory_xact_lock_shared": "null",
 }
-"""What others rely on, and what is answered without it."""
+"""Calls that other transactions rely on, and the expression that replaces each."""
 
 
 @dataclass(frozen=True)
@@ -62,13 +63,13 @@ class Mutant:
     function: str
     kind: str
     ordinal: int
-    """Among those of this kind in this function."""
+    """The position among the function's mutants of this kind, starting at 1."""
     line: str
-    """Where it is, as it stands in the source."""
+    """The source line before the change."""
     old: str
     new: str
     source: str
-    """The function, as changed."""
+    """The mutated definition of the function."""
 
     @property
     def name(self) -> str:
@@ -77,23 +78,23 @@ class Mutant:
 
 @dataclass(frozen=True)
 class Atom:
-    """A condition, or whatever else no keyword and no comma divides."""
+    """An expression that contains no separator outside brackets."""
 
     start: int
     end: int
     after: str
-    """What stands before it: after `where` it is a condition, after `set` it is none."""
+    """The preceding separator, which distinguishes a condition from an assignment."""
     words: frozenset[str]
-    """Also those in rows, calls and subscripts."""
+    """All tokens, including those inside brackets."""
     own: frozenset[str]
-    """Without those."""
+    """The tokens outside brackets."""
     signs: tuple[tuple[str, int], ...]
-    """Its comparisons, and where they are."""
+    """The comparison operators and their offsets."""
 
 
 @dataclass
 class Level:
-    """What stands between two brackets."""
+    """The scanner's state for one level of brackets."""
 
     after: str = ""
     piece: list[re.Match[str]] = field(default_factory=list[re.Match[str]])
@@ -112,18 +113,18 @@ class Level:
             )
 
     def add(self, *inner: re.Match[str]) -> None:
-        """What one token is, or a bracket with all that it has."""
+        """Appends one token, or a pair of brackets with its contents."""
         self.piece += inner
         self.all += inner
         self.own += inner[:: max(len(inner) - 1, 1)]
 
-    def cut(self, between: re.Match[str]) -> None:
-        self.all.append(between)
-        self.after, self.piece, self.own = between[0], [], []
+    def cut(self, separator: re.Match[str]) -> None:
+        self.all.append(separator)
+        self.after, self.piece, self.own = separator[0], [], []
 
 
 def masked(text: str) -> str:
-    """The source with blanks for comments, and one word for each string."""
+    """Blanks out comments and turns each string literal into one word, preserving offsets."""
     literals = re.compile(r"--[^\n]*|'(?:[^']|'')*'")
     return literals.sub(
         lambda found: re.sub(r"[^\n]", " " if found[0][0] == "-" else "_", found[0]), text
@@ -131,7 +132,7 @@ def masked(text: str) -> str:
 
 
 def atoms(code: str) -> Iterator[Atom]:
-    """The conditions of a function, the inner ones too."""
+    """Yields the atoms at every level of brackets."""
     outer = list[tuple[Level, re.Match[str]]]()
     level = Level()
     last = ""
@@ -145,7 +146,7 @@ def atoms(code: str) -> Iterator[Atom]:
             inner = level.all
             level, opening = outer.pop()
             level.add(opening, *inner, token)
-        elif word in BETWEEN and last not in ("is", "distinct"):
+        elif word in SEPARATORS and last not in ("is", "distinct"):
             yield from level.atom()
             level.cut(token)
         else:
@@ -154,32 +155,32 @@ def atoms(code: str) -> Iterator[Atom]:
 
 
 def locks(code: str) -> Iterator[Edit]:
-    """Rows that are not locked."""
+    """Row lock removed."""
     for found in re.finditer(rf"\s+{LOCK}(?: skip locked)?", code):
         yield *found.span(), ""
 
 
 def waits(code: str) -> Iterator[Edit]:
-    """Rows that are waited for, not skipped."""
+    """Locked rows waited for instead of skipped."""
     for found in re.finditer(r"\s+skip locked", code):
         yield *found.span(), ""
 
 
 def fences(code: str) -> Iterator[Edit]:
-    """Leases that are not asked for."""
+    """Lease or token check removed."""
     for atom in atoms(code):
-        if fenced(atom):
+        if is_lease_condition(atom):
             yield atom.start, atom.end, "true"
 
 
-def fenced(atom: Atom) -> bool:
-    """Whether it is a condition on a lease."""
-    asks = atom.after in ASKING and atom.own & {"=", "is", *BOUNDARY}
-    return bool(asks and atom.own & {"token", "lease_until"} and "." in atom.own)
+def is_lease_condition(atom: Atom) -> bool:
+    """Returns whether the atom tests a token or lease_until column."""
+    is_condition = atom.after in CONDITION_STARTS and atom.own & {"=", "is", *BOUNDARY}
+    return bool(is_condition and atom.own & {"token", "lease_until"} and "." in atom.own)
 
 
 def clocks(code: str) -> Iterator[Edit]:
-    """A clock that was read before the locks, or before the row that was waited for."""
+    """Clock read before a lock wait instead of after it."""
     head, begin, body = code.partition("\nbegin\n")
     known = re.search(r"\bclock (?:constant )?timestamptz := _now\(\)", head)
     earlier = "clock" if known else "(_now() - (clock_timestamp() - statement_timestamp()))"
@@ -191,19 +192,24 @@ def clocks(code: str) -> Iterator[Edit]:
 
 
 def comparisons(code: str) -> Iterator[Edit]:
-    """Times and limits, compared the other way round, or with the boundary on the other side.
+    """Comparison of a time or limit changed.
 
-    Where the database's clock is on one side, the boundary is a microsecond, and nobody's promise.
+    A comparison with the clock is reversed, because moving its boundary by a microsecond has no
+    observable effect. Any other comparison has its boundary moved.
     """
     for atom in atoms(code):
-        if atom.words & LIMITS and not atom.words & {"select", "num_nonnulls"} and not fenced(atom):
+        if (
+            atom.words & LIMITS
+            and not atom.words & {"select", "num_nonnulls"}
+            and not is_lease_condition(atom)
+        ):
             for sign, start in atom.signs:
                 other = REVERSED if atom.words & {"clock", "_now", "stamp"} else BOUNDARY
                 yield start, start + len(sign), other[sign]
 
 
 def calls(code: str) -> Iterator[Edit]:
-    """What a function does for others, left out."""
+    """Required call removed."""
     for found in re.finditer(rf"(?<!function )(perform )?\b({'|'.join(CALLS)})\(", code):
         end = found.end()
         while code.count("(", found.end() - 1, end) > code.count(")", found.end() - 1, end):
@@ -212,29 +218,29 @@ def calls(code: str) -> Iterator[Edit]:
 
 
 def definers(code: str) -> Iterator[Edit]:
-    """Functions with the rights of who calls them."""
+    """Function run with the caller's privileges."""
     for found in re.finditer(r"\nsecurity definer", code):
         yield *found.span(), ""
 
 
 def paths(code: str) -> Iterator[Edit]:
-    """Functions with the owner's rights that look where their caller says."""
+    """Security definer function without a fixed search_path."""
     if "\nsecurity definer" in code:
         for found in re.finditer(r"\nset search_path from current", code):
             yield *found.span(), ""
 
 
 def revokes(source: str) -> Iterator[Edit]:
-    """What is not taken back from others."""
+    """Privilege not revoked."""
     for found in re.finditer(r"(?<=')revoke(?= )", source):
         yield *found.span(), "select 1 -- revoke"
 
 
 def grants(source: str) -> Iterator[Edit]:
-    """Doors that are open to every capability."""
+    """Function granted to every capability."""
     for found in re.finditer(r"(?<='\{)[a-z,]+(?=\}')", source):
-        if found[0] != EVERYBODY:
-            yield *found.span(), EVERYBODY
+        if found[0] != ALL_CAPABILITIES:
+            yield *found.span(), ALL_CAPABILITIES
 
 
 KINDS: dict[str, Callable[[str], Iterator[Edit]]] = {
@@ -250,20 +256,20 @@ KINDS: dict[str, Callable[[str], Iterator[Edit]]] = {
     "grant": grants,
 }
 DECLARED = ("definer", "path", "grant")
-"""What the catalog shows, so that no test need run the function."""
-EVERYBODY = "producer,worker,observer,admin"
+"""Kinds that are visible in the catalog, so detecting them needs no call of the function."""
+ALL_CAPABILITIES = "producer,worker,observer,admin"
 
 
 def about(kind: str) -> str:
-    """What the mutants of a kind are."""
-    told = str(KINDS[kind].__doc__).splitlines()[0].rstrip(".")
-    return told[0].lower() + told[1:]
+    """Returns a short description of a kind of mutant."""
+    summary = str(KINDS[kind].__doc__).splitlines()[0].rstrip(".")
+    return summary[0].lower() + summary[1:]
 
 
 def mutants() -> Iterator[Mutant]:
-    """All of them, in the order of the files."""
+    """Yields all mutants in file order."""
     for file in sorted(FUNCTIONS.glob("*/*.sql")):
-        if file.parent.name == "inspect" or file.stem in READERS:
+        if file.parent.name == "inspect" or file.stem in REPORTING_FUNCTIONS:
             continue
         source = file.read_text()
         code = masked(source)
@@ -284,11 +290,11 @@ def mutants() -> Iterator[Mutant]:
 
 
 def plant(conn: Connection, mutant: Mutant) -> None:
-    """Put it in the place of the function as it is."""
+    """Replaces the installed function with the mutant."""
     conn.execute("set search_path = pgq_sql, pg_temp")
     conn.execute(mutant.source.encode())
 
 
 def named(name: str) -> Mutant:
-    """The mutant that is called so."""
+    """Returns the mutant with the given name."""
     return next(mutant for mutant in mutants() if mutant.name == name)

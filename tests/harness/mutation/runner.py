@@ -1,4 +1,4 @@
-"""Sends a mutant through the tests, the cheapest first, until one fails."""
+"""Runs tests against a mutant, cheapest first, until one fails."""
 
 from __future__ import annotations
 
@@ -37,86 +37,81 @@ if TYPE_CHECKING:
     from support.servers import Server
 
 TESTS = ROOT / "tests" / "python"
-RACES = [
-    *sorted(TESTS.rglob("test_interleavings*.py")),
-    *(
-        TESTS / f"test_{name}.py"
-        for name in ("announced", "concurrency", "marks", "order_races", "timeline")
-    ),
-]
-MOST = 4
-"""Files of races for one mutant: those that call its function most."""
-HISTORIES = (
+RACES = sorted({*TESTS.glob("races/test_*.py"), *TESTS.rglob("test_interleavings*.py")})
+MAX_RACE_FILES = 4
+"""The number of race test files to try for one mutant."""
+LOAD_TESTS = (
     "faults/test_stress.py::test_nothing_is_lost_doubled_or_stranded",
     "faults/test_order.py::test_all_have_their_turn",
 )
 PROCESSES = 2
-PATIENCE = 600
-"""Seconds for tests together; a mutant may never end."""
+TIMEOUT = 600
+"""Seconds allowed for one pytest run, because a mutant may loop forever."""
 
 
 @dataclass
-class Habits:
-    """How long each test file takes, and how often it calls which function."""
+class Profile:
+    """The duration of each test file and its number of calls to each function."""
 
     seconds: dict[str, float] = field(default_factory=dict[str, float])
     calls: dict[str, Counter[str]] = field(default_factory=dict[str, Counter[str]])
 
     def order(self, function: str, files: Sequence[Path]) -> list[Path]:
-        """Those that call it most in a second first; all, if nobody saw it called.
+        """Returns the files that call a function, ordered by calls per second.
 
-        Functions in SQL are often inlined, and then not counted.
+        Calls of inlined SQL functions are not counted. If no file has a call, returns all files,
+        fastest first.
         """
 
-        def worth(file: Path) -> float:
+        def calls_per_second(file: Path) -> float:
             return self.calls[file.name][function] / self.seconds[file.name]
 
         called = [file for file in files if self.calls[file.name][function]]
-        return sorted(called, key=worth, reverse=True) or sorted(
+        return sorted(called, key=calls_per_second, reverse=True) or sorted(
             files, key=lambda file: self.seconds[file.name]
         )
 
 
 class Gauntlet:
-    """The tests, and a server to run them on."""
+    """Runs the tests against mutants on one server."""
 
     def __init__(self, server: Server, template: str) -> None:
         self.server = server
         self.template = template
-        """With the schema as it is, and pgTAP."""
-        self._learning = threading.Lock()
+        """A database with the unchanged schema and pgTAP."""
+        self._profile_lock = threading.Lock()
 
     def killer(self, mutant: Mutant, known: str | None = None) -> str | None:
-        """A test that fails with it; first of all the one that did the last time."""
+        """Returns a test that fails with the mutant, or None. Tries `known` first."""
         if mutant.kind in DECLARED:
-            return self._rule(mutant)
+            return self._failing_catalog_check(mutant)
         if known is not None and self._kills(known, mutant):
             return known
-        with self._learning:
-            habits = self.habits
-        races = [file.name for file in habits.order(mutant.function, RACES)[:MOST]]
-        return self._file(mutant, habits.order(mutant.function, FILES)) or self.pytest(
-            *races, *HISTORIES, mutant=mutant.name
+        with self._profile_lock:
+            profile = self.profile
+        races = [str(file) for file in profile.order(mutant.function, RACES)[:MAX_RACE_FILES]]
+        return self._failing_file(mutant, profile.order(mutant.function, FILES)) or self.pytest(
+            *races, *LOAD_TESTS, mutant=mutant.name
         )
 
     def guilty(self, killers: Iterable[str]) -> str | None:
-        """The first of these tests that fails without a mutant, too."""
+        """Returns the first of these tests that also fails without a mutant."""
         files = [ROOT / killer for killer in killers if killer.endswith(".sql")]
         tests = [killer for killer in killers if ".py" in killer]
-        return self._file(None, files) or (self.pytest(*tests) if tests else None)
+        return self._failing_file(None, files) or (self.pytest(*tests) if tests else None)
 
     @cached_property
-    def habits(self) -> Habits:
-        """All run once on the schema as it is, to see what they call: minutes."""
-        habits = Habits()
+    def profile(self) -> Profile:
+        """Profiles every test file on the unchanged schema, which takes minutes."""
+        profile = Profile()
         with ThreadPoolExecutor(PROCESSES) as pool:
-            for name, seconds, calls in pool.map(self._watch, [*RACES, *FILES]):
-                habits.seconds[name] = seconds
-                habits.calls[name] = calls
-        return habits
+            for name, seconds, calls in pool.map(self._profile_file, [*RACES, *FILES]):
+                profile.seconds[name] = seconds
+                profile.calls[name] = calls
+        return profile
 
     def pytest(self, *tests: str, mutant: str = "", called: Path | None = None) -> str | None:
-        """The first of these tests of tests/python that fails."""
+        """Returns the first test that fails. Paths are relative to tests/python."""
         command = [
             sys.executable,
             "-m",
@@ -144,24 +139,24 @@ class Gauntlet:
             start_new_session=True,
         )
         try:
-            told, _ = process.communicate(timeout=PATIENCE)
+            output, _ = process.communicate(timeout=TIMEOUT)
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)
             process.communicate()
-            return f"no end of {' '.join(tests)}"
+            return f"timeout in {' '.join(tests)}"
         if process.returncode == 0:
             return None
         if process.returncode < 0:
-            # It has crashed: a connection was closed under a call that went on. Which test that was
-            # is not told.
+            # pytest can crash when a connection is closed during a blocked call. It does not
+            # report which test was running.
             return tests[0]
-        found = re.search(r"^(?:FAILED|ERROR) (.+?)(?: - .*)?$", told, re.MULTILINE)
+        found = re.search(r"^(?:FAILED|ERROR) (.+?)(?: - .*)?$", output, re.MULTILINE)
         if found is None:
-            raise RuntimeError(told)
+            raise RuntimeError(output)
         return found[1]
 
-    def _rule(self, mutant: Mutant) -> str | None:
-        """What is wrong with the catalog."""
+    def _failing_catalog_check(self, mutant: Mutant) -> str | None:
+        """Returns the first catalog check that fails with the mutant."""
         with (
             self.server.database(self.template, prefix="mutant") as name,
             psycopg.connect(self.server.dsn(name, self.server.owner)) as conn,
@@ -175,11 +170,11 @@ class Gauntlet:
 
     def _kills(self, known: str, mutant: Mutant) -> bool:
         if known.endswith(".sql"):
-            return self._file(mutant, [ROOT / known]) is not None
+            return self._failing_file(mutant, [ROOT / known]) is not None
         return ".py" in known and self.pytest(known, mutant=mutant.name) is not None
 
-    def _file(self, mutant: Mutant | None, files: Sequence[Path]) -> str | None:
-        """The first of these pgTAP files that fails."""
+    def _failing_file(self, mutant: Mutant | None, files: Sequence[Path]) -> str | None:
+        """Returns the first of these pgTAP files that fails."""
         database = self.server.database
         with database(self.template, prefix="mutant") as name:
             if mutant is not None:
@@ -187,7 +182,7 @@ class Gauntlet:
                     plant(conn, mutant)
             with database(name, prefix="mutant") as shared:
                 for file in files:
-                    # They roll back, but some count on the ids of a new database.
+                    # Each file rolls back, but some expect the ids of a new database.
                     if not self._passes(file, shared):
                         with database(name, prefix="mutant") as fresh:
                             if not self._passes(file, fresh):
@@ -207,12 +202,12 @@ class Gauntlet:
         )
         return done.returncode == 0 and not parse(done.stdout).problems
 
-    def _watch(self, file: Path) -> tuple[str, float, Counter[str]]:
+    def _profile_file(self, file: Path) -> tuple[str, float, Counter[str]]:
         if file.suffix == ".py":
             with tempfile.TemporaryDirectory() as folder:
                 called = Path(folder) / "called"
                 began = time.monotonic()
-                failed = self.pytest(file.name, called=called)
+                failed = self.pytest(str(file), called=called)
                 seconds = time.monotonic() - began
                 calls = Counter[str](json.loads(called.read_text()))
         else:

@@ -1,8 +1,7 @@
-"""Whether `next_runs` says what others say: cronsim and croniter, on drawn cases.
+"""Compares `next_runs` with cronsim and croniter on random cases.
 
-Where one of them says something else, a rule must explain it: asked in our sense, or without its
-fault, it says the same. And a walk from minute to minute, which is the definition, must agree with
-us. So no difference is passed over.
+Every difference must be explained by a `Rule`, which adapts the library to our semantics or works
+around its bug. If the run is within two days, a minute-by-minute search must also confirm it.
 """
 
 from __future__ import annotations
@@ -24,15 +23,15 @@ from cronsim import CronSim, CronSimError
 if TYPE_CHECKING:
     from support.servers import Connection
 
-# Clocks change by an hour, two, three or a half; at night, at midnight, in Ramadan; or never.
+# Covers offset changes of 30 minutes to 3 hours, at night, at midnight and in Ramadan, and none.
 ZONES = (
     *("UTC", "Europe/Berlin", "America/New_York", "America/St_Johns", "Australia/Lord_Howe"),
     *("America/Havana", "Africa/Cairo", "America/Santiago", "Asia/Beirut", "Antarctica/Troll"),
     *("Africa/Casablanca", "Europe/Dublin", "Asia/Tehran", "Asia/Kathmandu", "Pacific/Chatham"),
     *("Antarctica/Casey", "America/Sao_Paulo", "Pacific/Apia", "Asia/Tokyo", "Australia/Sydney"),
 )
-# Years about which no zone will change its mind. Until 2011 St John's changed its clocks at 00:01:
-# there cronsim goes round for ever.
+# Time zone rules for these years are final. Until 2011 St John's changed its offset at 00:01,
+# which sends cronsim into an infinite loop.
 FIRST, LAST = datetime(2012, 1, 1, tzinfo=UTC), datetime(2023, 1, 1, tzinfo=UTC)
 
 MINUTE, HALF_A_DAY = timedelta(minutes=1), timedelta(hours=12)
@@ -40,13 +39,13 @@ LOWEST, HIGHEST = (0, 0, 1, 1, 0), (59, 23, 31, 12, 7)
 MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
 
-Answer: TypeAlias = datetime | None
-"""The next run; None: never."""
+NextRun: TypeAlias = datetime | None
+"""None if the expression never matches."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """The question when that runs next, in that zone, after then."""
+    """A cron expression, its time zone, and the instant after which to find the next run."""
 
     cron: str
     zone: str
@@ -55,98 +54,98 @@ class Case:
     def __str__(self) -> str:
         return f"'{self.cron}' in {self.zone} after {self.after:%Y-%m-%d %H:%M:%SZ}"
 
-    def of(self, place: int) -> set[int]:
-        """What a field allows, Sunday being 0."""
-        return values(self.cron.split()[place], place)
+    def matches(self, index: int) -> set[int]:
+        """Returns the values that a field matches. Sunday is 0."""
+        return values(self.cron.split()[index], index)
 
-    def with_(self, fields: dict[int, str]) -> Case:
-        """The same with other words in these places."""
+    def with_fields(self, fields: dict[int, str]) -> Case:
+        """Returns a copy with the fields at the given indexes replaced."""
         words = self.cron.split()
         return replace(self, cron=" ".join(fields.get(at, word) for at, word in enumerate(words)))
 
 
-def values(text: str, place: int) -> set[int]:
-    """What a field allows, Sunday being 0."""
+def values(text: str, index: int) -> set[int]:
+    """Returns the values that the text of a field matches. Sunday is 0."""
     found: set[int] = set()
     for term in text.split(","):
         span, _, step = term.partition("/")
         begin, _, end = span.partition("-")
-        low = LOWEST[place] if begin == "*" else number(begin, place)
-        high = number(end, place) if end else HIGHEST[place] if begin == "*" or step else low
+        low = LOWEST[index] if begin == "*" else number(begin, index)
+        high = number(end, index) if end else HIGHEST[index] if begin == "*" or step else low
         found.update(range(low, high + 1, int(step or 1)))
-    return {value % 7 for value in found} if place == 4 else found
+    return {value % 7 for value in found} if index == 4 else found
 
 
-def number(word: str, place: int) -> int:
-    """What a word of a field stands for."""
+def number(word: str, index: int) -> int:
+    """Converts a number, month name or weekday name to its value."""
     if word.isdigit():
         return int(word)
-    return MONTHS.index(word) + 1 if place == 3 else WEEKDAYS.index(word)
+    return MONTHS.index(word) + 1 if index == 3 else WEEKDAYS.index(word)
 
 
-# Drawing cases
+# Case generation
 
 
 def drawn(seed: int, count: int) -> list[Case]:
-    """So many cases, most of them near a change of the clock."""
-    dice = random.Random(seed)
-    return [_case(dice) for _ in range(count)]
+    """Returns random cases, most of them near a change of UTC offset."""
+    rng = random.Random(seed)
+    return [_case(rng) for _ in range(count)]
 
 
-def _case(dice: random.Random) -> Case:
-    zone = dice.choice(ZONES)
-    if dice.random() < 0.6 and changes(zone):
-        after = dice.choice(changes(zone)) + MINUTE * dice.randint(-1440, 1440)
+def _case(rng: random.Random) -> Case:
+    zone = rng.choice(ZONES)
+    if rng.random() < 0.6 and offset_changes(zone):
+        after = rng.choice(offset_changes(zone)) + MINUTE * rng.randint(-1440, 1440)
     else:
-        after = FIRST + MINUTE * dice.randrange((LAST - FIRST) // MINUTE)
-    after += timedelta(seconds=dice.choice((0, 0, 0, 17, 59)))
-    return Case(" ".join(_field(dice, place) for place in range(5)), zone, after)
+        after = FIRST + MINUTE * rng.randrange((LAST - FIRST) // MINUTE)
+    after += timedelta(seconds=rng.choice((0, 0, 0, 17, 59)))
+    return Case(" ".join(_field(rng, index) for index in range(5)), zone, after)
 
 
-def _field(dice: random.Random, place: int) -> str:
-    if dice.random() < (0.35, 0.3, 0.6, 0.7, 0.6)[place]:
+def _field(rng: random.Random, index: int) -> str:
+    if rng.random() < (0.35, 0.3, 0.6, 0.7, 0.6)[index]:
         return "*"
-    return ",".join(_term(dice, place) for _ in range(dice.choice((1, 1, 1, 2, 3))))
+    return ",".join(_term(rng, index) for _ in range(rng.choice((1, 1, 1, 2, 3))))
 
 
-def _term(dice: random.Random, place: int) -> str:
-    low, high = LOWEST[place], HIGHEST[place]
-    step = f"/{dice.randint(1, high - low + 1)}"
-    begin = dice.randint(low, high)
-    one = _word(dice, place, begin)
-    span = f"{one}-{_word(dice, place, dice.randint(begin, high))}"
+def _term(rng: random.Random, index: int) -> str:
+    low, high = LOWEST[index], HIGHEST[index]
+    step = f"/{rng.randint(1, high - low + 1)}"
+    begin = rng.randint(low, high)
+    one = _word(rng, index, begin)
+    span = f"{one}-{_word(rng, index, rng.randint(begin, high))}"
     kinds = ("*" + step, one, one + step, span, span + step, f"{low}-{high}")
-    return dice.choices(kinds, (5, 7, 1, 4, 3, 0.5))[0]
+    return rng.choices(kinds, (5, 7, 1, 4, 3, 0.5))[0]
 
 
-def _word(dice: random.Random, place: int, value: int) -> str:
-    if place == 3 and dice.random() < 0.3:
+def _word(rng: random.Random, index: int, value: int) -> str:
+    if index == 3 and rng.random() < 0.3:
         return MONTHS[value - 1]
-    # To the others the name of Sunday is 0, also at the end of a range.
-    if place == 4 and 0 < value < 7 and dice.random() < 0.3:
+    # The libraries read "sun" as 0, even at the end of a range.
+    if index == 4 and 0 < value < 7 and rng.random() < 0.3:
         return WEEKDAYS[value]
     return str(value)
 
 
 @cache
-def changes(zone: str) -> list[datetime]:
-    """When the zone's clocks had been changed within the last 12 hours."""
+def offset_changes(zone: str) -> list[datetime]:
+    """Returns an instant at most 12 hours after each change of the zone's UTC offset."""
     instants = [FIRST + HALF_A_DAY * step for step in range(1, (LAST - FIRST) // HALF_A_DAY)]
     return [at for at in instants if offset(at, zone) != offset(at - HALF_A_DAY, zone)]
 
 
 def offset(instant: datetime, zone: str) -> timedelta:
-    """The zone's distance from UTC."""
+    """Returns the zone's UTC offset at an instant."""
     found = instant.astimezone(ZoneInfo(zone)).utcoffset()
     assert found is not None
     return found
 
 
-# Asking
+# Implementations
 
 
-def ask(conn: Connection, cases: Sequence[Case], batch: int = 5000) -> Iterator[Answer]:
-    """What the database says, to many at a time."""
+def ask(conn: Connection, cases: Sequence[Case], batch: int = 5000) -> Iterator[NextRun]:
+    """Yields the database's next run for each case."""
     for at in range(0, len(cases), batch):
         part = cases[at : at + batch]
         rows = conn.execute(
@@ -164,28 +163,28 @@ def ask(conn: Connection, cases: Sequence[Case], batch: int = 5000) -> Iterator[
 
 
 def by_cronsim(case: Case) -> Iterator[datetime]:
-    """As Debian's cron."""
-    # It refuses some that never run.
+    """Yields the runs according to cronsim, which follows Debian's cron."""
+    # cronsim rejects some expressions that never match.
     with suppress(CronSimError):
         yield from CronSim(case.cron, case.after.astimezone(ZoneInfo(case.zone)))
 
 
 def by_croniter(case: Case) -> Iterator[datetime]:
-    """With what a star in a field of days means to Vixie's cron."""
+    """Yields the runs according to croniter, with Vixie cron's handling of * in the day fields."""
     start = case.after.astimezone(ZoneInfo(case.zone))
     with suppress(CroniterBadDateError), warnings.catch_warnings():
         warnings.simplefilter("ignore")
         yield from croniter(case.cron, start, datetime, implement_cron_bug=True)
 
 
-def first(runs: Iterator[datetime]) -> Answer:
-    """An instant in UTC: others would be equal if their clocks show the same."""
+def first(runs: Iterator[datetime]) -> NextRun:
+    """Returns the first run in UTC, because local datetimes compare by wall-clock time."""
     return next((run.astimezone(UTC) for run in runs), None)
 
 
-def walked(case: Case, until: datetime) -> Answer:
-    """By definition: each minute is a run if it has the name of one, or ends what was left out."""
-    minutes, hours, days, months, weekdays = map(case.of, range(5))
+def walked(case: Case, until: datetime) -> NextRun:
+    """Returns the first minute that matches or that ends a skipped period containing a match."""
+    minutes, hours, days, months, weekdays = map(case.matches, range(5))
     words = case.cron.split()
     both = words[2][0] == "*" or words[4][0] == "*"
     hourly = len(hours) == 24
@@ -205,92 +204,92 @@ def walked(case: Case, until: datetime) -> Answer:
         wall = now.astimezone(ZoneInfo(case.zone))
         if is_run(wall) and (wall.fold == 0 or hourly or words[0][0] == "*"):
             return now
-        left_out = (offset(now, case.zone) - offset(now - MINUTE, case.zone)) // MINUTE
-        if not hourly and any(is_run(wall - MINUTE * ago) for ago in range(1, left_out + 1)):
+        skipped = (offset(now, case.zone) - offset(now - MINUTE, case.zone)) // MINUTE
+        if not hourly and any(is_run(wall - MINUTE * ago) for ago in range(1, skipped + 1)):
             return now
     return None
 
 
-# Why others differ
+# Known differences
 
 
 @dataclass(frozen=True)
 class Rule:
-    """A reason for another answer than ours."""
+    """A known reason why a library's result differs from ours."""
 
     name: str
     why: str
-    answer: Callable[[Case], Answer]
-    """What the other says if asked in our sense, or without its fault: the same as we."""
+    corrected: Callable[[Case], NextRun]
+    """Returns the library's result after correcting for the difference."""
 
 
-def in_each_hour(case: Case) -> Answer:
-    return first(by_cronsim(case.with_({1: "*"} if len(case.of(1)) == 24 else {})))
+def with_hour_wildcard(case: Case) -> NextRun:
+    return first(by_cronsim(case.with_fields({1: "*"} if len(case.matches(1)) == 24 else {})))
 
 
-def in_some_hours(case: Case) -> Answer:
-    """By single times, and by the star of the minutes: each has runs that the other lacks."""
-    minutes, hours = (",".join(map(str, case.of(place))) for place in (0, 1))
-    asked = [case.with_({0: minutes, 1: hours})]
+def with_explicit_hours(case: Case) -> NextRun:
+    """Tries explicit minutes and wildcard minutes, because each form misses some runs."""
+    minutes, hours = (",".join(map(str, case.matches(index))) for index in (0, 1))
+    variants = [case.with_fields({0: minutes, 1: hours})]
     if case.cron[0] == "*":
-        asked.append(case.with_({1: hours}))
-    return min(filter(None, map(after_all, asked)), default=None)
+        variants.append(case.with_fields({1: hours}))
+    return min(filter(None, map(first_future_run, variants)), default=None)
 
 
-def after_all(case: Case) -> Answer:
+def first_future_run(case: Case) -> NextRun:
     return first(run for run in by_cronsim(case) if run.astimezone(UTC) > case.after)
 
 
 CRONSIM = (
     Rule(
-        "the past is over",
-        "Asked in the second of two hours with one name, cronsim answers a run of the first.",
-        after_all,
+        "no runs in the past",
+        "During the second pass of a repeated hour, cronsim returns a run from the first pass.",
+        first_future_run,
     ),
     Rule(
-        "each hour is each hour",
-        "0-23 means what * means. cronsim, like Vixie's cron, looks for the star.",
-        in_each_hour,
+        "0-23 equals *",
+        "cronsim, like Vixie cron, treats only a literal * as every hour.",
+        with_hour_wildcard,
     ),
     Rule(
-        "some hours are times of the day",
-        "'0 */2' runs for 2:00 also on the day without it, and once on the day with two; '*/9 2' "
-        "runs once on the day without that hour. To cronsim all that has a star is an interval.",
-        in_some_hours,
+        "restricted hours are times of day",
+        "'0 */2' runs once for 2:00 when that hour is skipped or repeated, and '*/9 2' runs once "
+        "when it is skipped. cronsim treats every expression with a * as an interval.",
+        with_explicit_hours,
     ),
 )
 
 
-def in_its_words(case: Case) -> Case:
-    """The same for croniter, to which 5-5 is any value, and weekdays end with Saturday."""
-    return case.with_({
-        place: ",".join(_reworded(term, place) for term in field.split(","))
-        for place, field in enumerate(case.cron.split())
+def for_croniter(case: Case) -> Case:
+    """Rewrites a case for croniter, which reads 5-5 as * and ends the week on Saturday."""
+    return case.with_fields({
+        index: ",".join(_croniter_term(term, index) for term in field.split(","))
+        for index, field in enumerate(case.cron.split())
     })  # fmt: skip
 
 
-def _reworded(term: str, place: int) -> str:
+def _croniter_term(term: str, index: int) -> str:
     span, _, step = term.partition("/")
     begin, _, end = span.partition("-")
     if begin == "*":
         return term
-    if end and number(begin, place) == number(end, place):
+    if end and number(begin, index) == number(end, index):
         return begin
-    if place == 4 and step and not end:
+    if index == 4 and step and not end:
         return begin if begin == "7" else f"{begin}-7/{step}"
     return term
 
 
 CRONITER = (
     Rule(
-        "a range is what it says",
-        "To croniter 5-5 is any value, and 3/2 in a week ends before Sunday.",
-        lambda case: first(by_croniter(in_its_words(case))),
+        "ranges are literal",
+        "croniter reads 5-5 as *, and ends the weekday step 3/2 before Sunday.",
+        lambda case: first(by_croniter(for_croniter(case))),
     ),
     Rule(
-        "once is enough",
-        "Asked in the second of two hours with one name, croniter answers its runs once more.",
-        lambda case: first(run for run in by_croniter(in_its_words(case)) if not run.fold),
+        "a repeated hour runs once",
+        "During the second pass of a repeated hour, croniter returns its runs again.",
+        lambda case: first(run for run in by_croniter(for_croniter(case)) if not run.fold),
     ),
 )
 
@@ -299,27 +298,29 @@ OTHERS = {"cronsim": (by_cronsim, CRONSIM), "croniter": (by_croniter, CRONITER)}
 
 @dataclass
 class Comparison:
-    """How often each says the same, or why not."""
+    """Counts of equal results and explained differences, and the unexplained differences."""
 
     same: Counter[str] = field(default_factory=Counter)
     explained: Counter[tuple[str, str]] = field(default_factory=Counter)
-    """By the other's name and the rule's."""
+    """Keyed by library name and rule name."""
     faults: list[str] = field(default_factory=list)
 
 
 def compare(conn: Connection, cases: Sequence[Case]) -> Comparison:
-    """Ask all of them."""
-    told = Comparison()
+    """Compares the database with both libraries on every case."""
+    comparison = Comparison()
     for case, ours in zip(cases, ask(conn, cases), strict=True):
         for name, (runs, rules) in OTHERS.items():
             theirs = first(runs(case))
             if theirs == ours:
-                told.same[name] += 1
+                comparison.same[name] += 1
                 continue
-            rule = next((rule for rule in rules if rule.answer(case) == ours), None)
+            rule = next((rule for rule in rules if rule.corrected(case) == ours), None)
             soon = ours is not None and ours - case.after < timedelta(days=2)
             if rule is None or (soon and ours and walked(case, ours) != ours):
-                told.faults.append(f"{case}: {ours}, but {name} says {theirs}")
+                comparison.faults.append(
+                    f"{case}: next_runs returned {ours}, {name} returned {theirs}"
+                )
             else:
-                told.explained[name, rule.name] += 1
-    return told
+                comparison.explained[name, rule.name] += 1
+    return comparison

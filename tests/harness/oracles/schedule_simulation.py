@@ -1,8 +1,7 @@
-"""Schedules through simulated time: each tick that should come has one job, and no other has.
+"""Runs schedules in simulated time and checks that each tick creates exactly one job.
 
-The clock goes in steps of minutes to hours, now and then back. Each simulated day everybody
-restarts, often in the middle of a sweep, whose work is lost then. What should come is counted
-without the database, by cronsim and by division.
+The clock moves in steps of minutes to hours, occasionally backwards. The session reconnects once
+per simulated day, and some sweeps roll back. The expected ticks are computed without the database.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 QUEUES = ("mails", "reports", "nightly")
 
 Tick = tuple[str, datetime]
-"""A schedule's name, and when."""
+"""A schedule's name and the time of the tick."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +36,7 @@ class Plan:
     every: timedelta = timedelta(0)
 
     def ticks(self, after: datetime, until: datetime) -> Iterator[datetime]:
-        """What should come after one instant, up to another."""
+        """Yields the expected ticks in the interval (after, until]."""
         if self.cron:
             for run in CronSim(self.cron, after.astimezone(ZoneInfo(self.zone))):
                 if run.astimezone(UTC) > until:
@@ -59,7 +58,7 @@ INTERVALS = (timedelta(minutes=20), timedelta(minutes=50), timedelta(hours=5), t
 
 
 def plans(count: int) -> dict[str, Plan]:
-    """So many different ones; 50 have each expression in four or five zones, and all intervals."""
+    """Returns distinct schedules. A count of 50 covers each expression in four or five zones."""
     every = [Plan(every=interval) for interval in INTERVALS]
     mixed = [Plan(cron, zone) for zone in ZONES for cron in CRONS]
     step = len(mixed) / max(count - len(every), 1)
@@ -69,7 +68,7 @@ def plans(count: int) -> dict[str, Plan]:
 
 @dataclass
 class Ledger:
-    """What should have come, what came, and what happened meanwhile."""
+    """The expected ticks, the ticks that created jobs, and counts of the simulated events."""
 
     expected: set[Tick] = field(default_factory=set)
     made: Counter[Tick] = field(default_factory=Counter)
@@ -77,7 +76,7 @@ class Ledger:
 
     @property
     def faults(self) -> dict[str, list[Tick]]:
-        """Nothing, if all is well."""
+        """Returns the incorrect ticks by kind. All lists are empty after a correct run."""
         return {
             "missing": sorted(self.expected - self.made.keys()),
             "unexpected": sorted(self.made.keys() - self.expected),
@@ -85,33 +84,33 @@ class Ledger:
         }
 
     def __str__(self) -> str:
-        told = {"ticks expected": len(self.expected), "made": self.made.total()}
-        told |= {name: len(ticks) for name, ticks in self.faults.items()} | dict(self.events)
-        return ", ".join(f"{name} {count}" for name, count in told.items())
+        counts = {"ticks expected": len(self.expected), "made": self.made.total()}
+        counts |= {name: len(ticks) for name, ticks in self.faults.items()} | dict(self.events)
+        return ", ".join(f"{name} {count}" for name, count in counts.items())
 
 
 class Almanac:
-    """Plays schedules from an instant on, on a database that gets a test clock."""
+    """Simulates schedules from a start time. Installs the test clock in the database."""
 
     def __init__(self, dsn: str, schedules: Mapping[str, Plan], begin: datetime, seed: int) -> None:
         self._dsn = dsn
         self._schedules = schedules
-        self._dice = random.Random(seed)
+        self._rng = random.Random(seed)
         self._begin = self._now = begin
         self._ledger = Ledger()
 
     def play(self, days: int) -> Ledger:
-        """So many days."""
+        """Simulates a number of days and returns the ledger."""
         end = self._begin + timedelta(days=days)
         with self._session() as conn:
             conn.execute(CLOCK.read_bytes())
         with self._session() as conn:
-            self._plan(conn)
+            self._create_schedules(conn)
         while self._now < end:
             tomorrow = min(self._now + timedelta(days=1), end)
             with self._session() as conn:
                 while self._now < tomorrow:
-                    self._pass(conn, tomorrow)
+                    self._step(conn, tomorrow)
             self._ledger.events["restarts"] += 1
         for name, plan in self._schedules.items():
             self._ledger.expected.update((name, tick) for tick in plan.ticks(self._begin, end))
@@ -128,7 +127,7 @@ class Almanac:
             "select set_config('test.ahead', (%s - clock_timestamp())::text, false)", [self._now]
         )
 
-    def _plan(self, conn: Connection) -> None:
+    def _create_schedules(self, conn: Connection) -> None:
         for queue in QUEUES:
             conn.execute("select pgq_sql.create_queue(%s)", [queue])
         for number, (name, plan) in enumerate(self._schedules.items()):
@@ -141,25 +140,25 @@ class Almanac:
                 ],
             )
 
-    def _pass(self, conn: Connection, until: datetime) -> None:
-        """Some time goes by; somebody sweeps, or somebody claims."""
-        if self._dice.random() < 0.05:
-            self._now -= timedelta(minutes=self._dice.randint(1, 200))
+    def _step(self, conn: Connection, until: datetime) -> None:
+        """Moves the clock, sometimes sweeps, and then drains every queue."""
+        if self._rng.random() < 0.05:
+            self._now -= timedelta(minutes=self._rng.randint(1, 200))
             self._ledger.events["steps back"] += 1
         else:
-            self._now = min(self._now + timedelta(minutes=self._dice.randint(1, 400)), until)
+            self._now = min(self._now + timedelta(minutes=self._rng.randint(1, 400)), until)
         self._set_clock(conn)
-        if self._dice.random() < 0.1:
+        if self._rng.random() < 0.1:
             with conn.transaction(force_rollback=True):
                 conn.execute("select pgq_sql.sweep()")
             self._ledger.events["sweeps lost"] += 1
-        if self._dice.random() < 0.5:
+        if self._rng.random() < 0.5:
             conn.execute("select pgq_sql.sweep()")
         for queue in QUEUES:
-            while self._take(conn, queue):
+            while self._pop(conn, queue):
                 pass
 
-    def _take(self, conn: Connection, queue: str) -> Sequence[object]:
+    def _pop(self, conn: Connection, queue: str) -> Sequence[object]:
         rows = conn.execute("select headers from pgq_sql.pop(%s, 1000)", [queue]).fetchall()
         for (headers,) in rows:
             assert isinstance(headers, dict)

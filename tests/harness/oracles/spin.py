@@ -1,4 +1,4 @@
-"""Runs the models of tests/model with spin: each as it is, and with each fault that it names."""
+"""Checks the models in tests/model with spin, unchanged and with each fault that they define."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from tempfile import TemporaryDirectory
 from support.servers import ROOT
 
 MODELS = sorted((ROOT / "tests/model").glob("*.pml"))
-NEEDED = ("spin", "cc")
-ENDS = {"lease"}
-"""Models of which every run must come to an end: spin looks for cycles, too."""
-MEGABYTES = 900
+PROGRAMS = ("spin", "cc")
+TERMINATING = {"lease"}
+"""Models in which every execution must terminate, so spin also searches for cycles."""
+MEMORY_LIMIT_MB = 900
 
 
 @dataclass(frozen=True)
 class Case:
-    """A model, and a safeguard that is left out; none: the engine as it is."""
+    """A model and, optionally, a fault that removes one safeguard."""
 
     model: Path
     fault: str | None = None
@@ -32,7 +32,7 @@ class Case:
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a search found: no violation means that there is none, for the search is exhaustive."""
+    """The result of a search. A search that finds no violation was exhaustive."""
 
     states: int
     seconds: float
@@ -40,9 +40,9 @@ class Outcome:
 
 
 def faults(model: Path) -> list[str]:
-    """The faults that can be planted in a model: the names that its preprocessor asks for."""
-    asked = re.findall(r"^#(?:ifn?def |elif defined\()(\w+)", model.read_text(), re.MULTILINE)
-    return list(dict.fromkeys(asked))
+    """Returns the model's faults, which are the macros that its preprocessor conditions test."""
+    macros = re.findall(r"^#(?:ifn?def |elif defined\()(\w+)", model.read_text(), re.MULTILINE)
+    return list(dict.fromkeys(macros))
 
 
 def cases() -> list[Case]:
@@ -50,14 +50,14 @@ def cases() -> list[Case]:
 
 
 def missing() -> list[str]:
-    return [program for program in NEEDED if which(program) is None]
+    return [program for program in PROGRAMS if which(program) is None]
 
 
 def search(case: Case) -> Outcome:
-    """Goes through all states, or to the first violation; raises if it could not."""
-    ends = case.model.stem in ENDS
-    planted = [f"-D{case.fault}"] if case.fault else []
-    kind = "-DNP" if ends else "-DSAFETY"
+    """Searches until the first violation or through all states. Raises if the search is cut off."""
+    terminates = case.model.stem in TERMINATING
+    defines = [f"-D{case.fault}"] if case.fault else []
+    kind = "-DNP" if terminates else "-DSAFETY"
     with TemporaryDirectory() as folder:
 
         def run(*command: str) -> str:
@@ -65,15 +65,15 @@ def search(case: Case) -> Outcome:
             assert done.returncode == 0, f"{' '.join(command)}\n{done.stdout}{done.stderr}"
             return done.stdout
 
-        run("spin", "-a", *planted, str(case.model))
-        run("cc", "-O1", "-w", kind, f"-DMEMLIM={MEGABYTES}", "-o", "pan", "pan.c")
+        run("spin", "-a", *defines, str(case.model))
+        run("cc", "-O1", "-w", kind, f"-DMEMLIM={MEMORY_LIMIT_MB}", "-o", "pan", "pan.c")
         began = time.monotonic()
-        said = run("./pan", "-m100000", *(["-l"] if ends else []))
+        output = run("./pan", "-m100000", *(["-l"] if terminates else []))
         seconds = time.monotonic() - began
-    states = re.search(r"(\S+) states, stored", said)
-    violation = re.search(r"^pan:1: (.*) \(at depth", said, re.MULTILINE)
-    whole = "Full statespace search" in said and "errors: 0" in said
-    cut_short = re.search(r"search depth too small|not completed|out of memory", said)
-    assert states, said
-    assert violation or (whole and not cut_short), said
+    states = re.search(r"(\S+) states, stored", output)
+    violation = re.search(r"^pan:1: (.*) \(at depth", output, re.MULTILINE)
+    exhaustive = "Full statespace search" in output and "errors: 0" in output
+    truncated = re.search(r"search depth too small|not completed|out of memory", output)
+    assert states, output
+    assert violation or (exhaustive and not truncated), output
     return Outcome(int(float(states[1])), seconds, violation[1] if violation else None)

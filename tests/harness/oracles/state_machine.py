@@ -1,7 +1,7 @@
-"""A model of the life of jobs, and a machine that does random steps to it and to the queue.
+"""A Hypothesis state machine that compares the queue with a model of the job life cycle.
 
-Times are in minutes of the test clock, which stands still while a transaction is open. Leases last
-a minute and a half and delays half a minute, so that nothing depends on moments.
+Times are minutes on the test clock, which is advanced only while no transaction is open. Leases
+last 1.5 minutes and delays 0.5 minutes, so no comparison falls on a whole-minute boundary.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from hypothesis.stateful import (
 )
 from psycopg.errors import AdminShutdown
 
-from harness.races.interleaving import say
+from harness.races.interleaving import run_step
 from support.sql import scalar
 
 if TYPE_CHECKING:
@@ -36,18 +36,18 @@ SETTLE = {"ack": 4, "retry": 4, "release": 2, "dead_letter": 1, "heartbeat": 3}
 CONTROL = {"cancel": 1, "suspend": 2, "resume": 2, "promote": 2}
 OTHERS = {"enqueue": 6, "claim": 8, "redrive": 3, "begin": 4, "commit": 3, "roll_back": 2}
 STEPS = SETTLE | CONTROL | OTHERS | {"kill": 1, "wait": 4}
-"""By name, how often each is done."""
+"""The relative frequency of each step."""
 
 
 @dataclass(frozen=True)
 class Job:
-    """Where a job is. None in its place: it has ended."""
+    """The model's state of a job. A finished job is represented by None."""
 
     due: float
     attempt: int = 0
     token: int = 0
     lease_until: float | None = None
-    held: bool = False
+    suspended: bool = False
     dead: bool = False
 
     def state(self, now: float) -> str:
@@ -55,7 +55,7 @@ class Job:
             return "dead"
         if self.lease_until is not None:
             return "running"
-        return "suspended" if self.held else "scheduled" if self.due > now else "ready"
+        return "suspended" if self.suspended else "scheduled" if self.due > now else "ready"
 
     def claimed(self, now: float) -> Job:
         return replace(
@@ -73,19 +73,19 @@ Jobs = dict[int, Job | None]
 
 @dataclass
 class Session:
-    """A connection, and what its open transaction has changed: a layer for each savepoint."""
+    """A connection and its uncommitted changes, with one layer per savepoint."""
 
     conn: Connection
     layers: list[Jobs] = field(default_factory=list)
     begun: float = 0
 
 
-class Steps(RuleBasedStateMachine):
-    """Each answer, and what everybody sees after each step, must be as the model says."""
+class QueueMachine(RuleBasedStateMachine):
+    """Checks each call's result, and the committed state after each step, against the model."""
 
     stage: Stage
-    answers: Counter[tuple[str, object]]
-    """Which functions answered what, and how often. Both are set in a subclass (play)."""
+    results: Counter[tuple[str, object]]
+    """Counts of (function, result). `play` sets this and `stage` on a subclass."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -96,20 +96,20 @@ class Steps(RuleBasedStateMachine):
         self.sessions = [self._session() for _ in range(SESSIONS)]
 
     @rule(
-        # One rule: hypothesis leaves out some in each run, and a job needs all to get anywhere.
+        # Hypothesis disables some rules in each run. A job needs all steps, so they share one rule.
         step=st.sampled_from([name for name, weight in STEPS.items() for _ in range(weight)]),
         number=st.integers(0, SESSIONS - 1),
         pick=st.integers(0, 3),
-        twist=st.sampled_from([0, 0, 1, 2]),
+        variant=st.sampled_from([0, 0, 1, 2]),
     )
-    def go(self, step: str, number: int, pick: int, twist: int) -> None:
+    def take_step(self, step: str, number: int, pick: int, variant: int) -> None:
         session = self.sessions[number]
         if step in SETTLE:
-            self.settle(session, step, pick, stale=twist == 1, delayed=twist == 2)
+            self.settle(session, step, pick, stale=variant == 1, delayed=variant == 2)
         elif step in CONTROL:
             self.control(session, step, pick)
         elif step == "enqueue":
-            self.enqueue(session, delayed=twist == 2)
+            self.enqueue(session, delayed=variant == 2)
         elif step == "claim":
             self.claim(session, pick)
         elif step == "redrive":
@@ -121,10 +121,10 @@ class Steps(RuleBasedStateMachine):
         else:
             getattr(self, step)(session)
 
-    # What the model knows
+    # Model state
 
-    def seen(self, session: Session) -> Jobs:
-        """Jobs as a session sees them, but for those that another one has changed and may undo."""
+    def visible(self, session: Session) -> Jobs:
+        """Returns the jobs visible to a session, except those that another session has locked."""
         others = [layer for s in self.sessions if s is not session for layer in s.layers]
         return {
             job_id: job
@@ -133,21 +133,23 @@ class Steps(RuleBasedStateMachine):
         }
 
     def pick(self, session: Session, pick: int, *states: str) -> tuple[int, Job | None] | None:
-        """One of the latest jobs; in one of the states, if there is any."""
-        seen = self.seen(session)
-        found = [i for i, job in seen.items() if job and job.state(self.now) in states] or [*seen]
+        """Returns one of the newest jobs, preferring those in the given states."""
+        visible = self.visible(session)
+        found = [i for i, job in visible.items() if job and job.state(self.now) in states] or [
+            *visible
+        ]
         if not found:
             return None
         job_id = sorted(found, reverse=True)[pick % len(found)]
-        return job_id, seen[job_id]
+        return job_id, visible[job_id]
 
     def change(self, session: Session, job_id: int, job: Job | None) -> None:
         (session.layers[-1] if session.layers else self.jobs)[job_id] = job
 
     def call(self, session: Session, function: str, query: str, *values: object) -> Any:
-        answer = scalar(session.conn, f"select {query}", *values)
-        self.answers[function, answer if isinstance(answer, str) else bool(answer)] += 1
-        return answer
+        result = scalar(session.conn, f"select {query}", *values)
+        self.results[function, result if isinstance(result, str) else bool(result)] += 1
+        return result
 
     # Functions
 
@@ -158,11 +160,13 @@ class Steps(RuleBasedStateMachine):
         self.change(session, job_id, Job(self.now + DELAY * delayed))
 
     def claim(self, session: Session, n: int) -> None:
-        ready = {i: j for i, j in self.seen(session).items() if j and j.state(self.now) == "ready"}
+        ready = {
+            i: j for i, j in self.visible(session).items() if j and j.state(self.now) == "ready"
+        }
         query = "array_agg(array[job_id, token]) from claim('q', 'w', %s)"
-        given = self.call(session, "claim", query, n) or []
-        assert len(given) == min(n, len(ready)), f"{given} of {ready}"
-        for job_id, token in given:
+        claimed = self.call(session, "claim", query, n) or []
+        assert len(claimed) == min(n, len(ready)), f"{claimed} of {ready}"
+        for job_id, token in claimed:
             job = ready.pop(job_id).claimed(self.now)
             assert token == job.token
             self.change(session, job_id, job)
@@ -175,11 +179,11 @@ class Steps(RuleBasedStateMachine):
         due = self.now + DELAY * (delay is not None)
         query = f"{'outcome from ' * (verb == 'heartbeat')}{verb}(%s, %s"
         query += f", delay => '{delay}')" if delay else ")"
-        answer = self.call(session, verb, query, job_id, job.token - stale if job else 1)
+        result = self.call(session, verb, query, job_id, job.token - stale if job else 1)
         if job is None or job.dead:
-            assert answer == "gone"
+            assert result == "gone"
         elif job.lease_until is None or stale:
-            assert answer == "lost"
+            assert result == "lost"
         else:
             after, expected = {
                 "ack": (None, "acked"),
@@ -191,7 +195,7 @@ class Steps(RuleBasedStateMachine):
                 "dead_letter": (replace(job, lease_until=None, dead=True), "dead"),
                 "heartbeat": (replace(job, lease_until=self.now + LEASE), "extended"),
             }[verb]
-            assert answer == expected
+            assert result == expected
             self.change(session, job_id, after)
 
     def control(self, session: Session, verb: str, pick: int) -> None:
@@ -199,25 +203,25 @@ class Steps(RuleBasedStateMachine):
         if (picked := self.pick(session, pick, states.get(verb, ""))) is None:
             return
         job_id, job = picked
-        answer = self.call(session, verb, f"{verb}(%s)", job_id)
+        result = self.call(session, verb, f"{verb}(%s)", job_id)
         if job is None or job.dead:
-            assert answer == "gone"
+            assert result == "gone"
             return
         state = job.state(self.now)
         if verb == "cancel":
-            assert answer == "cancelled"
+            assert result == "cancelled"
             self.change(session, job_id, None)
         elif verb == "suspend" and state != "running":
-            assert answer == "suspended"
-            self.change(session, job_id, replace(job, held=True))
+            assert result == "suspended"
+            self.change(session, job_id, replace(job, suspended=True))
         elif verb == "resume" and state == "suspended":
-            assert answer == "resumed"
-            self.change(session, job_id, replace(job, held=False))
+            assert result == "resumed"
+            self.change(session, job_id, replace(job, suspended=False))
         elif verb == "promote" and state == "scheduled":
-            assert answer == "promoted"
+            assert result == "promoted"
             self.change(session, job_id, replace(job, due=self.now))
         else:
-            assert answer == state
+            assert result == state
 
     def redrive(self, session: Session, pick: int) -> None:
         picked = self.pick(session, pick, "dead")
@@ -231,7 +235,7 @@ class Steps(RuleBasedStateMachine):
     # Transactions and time
 
     def begin(self, session: Session) -> None:
-        """Or a savepoint, if there is a transaction."""
+        """Begins a transaction, or sets a savepoint if one is open."""
         depth = len(session.layers)
         session.conn.execute(f"savepoint s{depth}".encode() if depth else b"begin")
         session.begun = session.begun if depth else time.monotonic()
@@ -245,20 +249,20 @@ class Steps(RuleBasedStateMachine):
             self.jobs |= layer
         session.layers = []
         if time.monotonic() - session.begun > 1:
-            # Claims pass what was enqueued so long ago, and leave it to housekeeping.
-            say(self.stage.conn, "sweep()")
+            # The watermark may have passed the jobs of a long transaction. A sweep requeues them.
+            run_step(self.stage.conn, "sweep()")
 
     def roll_back(self, session: Session) -> None:
-        """To the last savepoint, if there is one."""
+        """Rolls back to the last savepoint, or the whole transaction if there is none."""
         if session.layers:
             session.layers.pop()
             depth = len(session.layers)
             session.conn.execute(f"rollback to s{depth}".encode() if depth else b"rollback")
 
     def kill(self, number: int) -> None:
-        """Between the answer of a function and the commit, if it is in a transaction."""
+        """Terminates a session's backend, which aborts its open transaction."""
         conn = self.sessions[number].conn
-        say(self.stage.conn, f"pg_terminate_backend({conn.info.backend_pid}, 5000)")
+        run_step(self.stage.conn, f"pg_terminate_backend({conn.info.backend_pid}, 5000)")
         try:
             conn.execute("commit")
         except AdminShutdown:
@@ -271,14 +275,14 @@ class Steps(RuleBasedStateMachine):
         self.now += minutes
         for conn in (self.stage.conn, *(session.conn for session in self.sessions)):
             self._set_clock(conn)
-        say(self.stage.conn, "sweep()")
+        run_step(self.stage.conn, "sweep()")
         for job_id, job in self.jobs.items():
             if job and job.lease_until is not None and job.lease_until < self.now:
                 self.jobs[job_id] = job.failed(self.now)
 
     def _session(self) -> Session:
         conn = self.stage.session()
-        # Nothing that the model lets happen has to wait.
+        # The model chooses no step that waits for a lock, so a timeout is a failure.
         conn.execute("set statement_timeout = '20s'")
         self._set_clock(conn)
         return Session(conn)
@@ -286,10 +290,10 @@ class Steps(RuleBasedStateMachine):
     def _set_clock(self, conn: Connection) -> None:
         conn.execute("select set_config('test.ahead', %s, false)", [f"{self.now} min"])
 
-    # What must hold
+    # Invariants
 
     @invariant()
-    def all_see_the_same(self) -> None:
+    def committed_jobs_match_the_model(self) -> None:
         query = "select job_id, state, attempt, token from all_jobs order by job_id"
         shown = self.stage.conn.execute(query).fetchall()
         expected = [
@@ -300,11 +304,11 @@ class Steps(RuleBasedStateMachine):
         assert shown == expected, f"{shown} instead of {expected}"
 
     def teardown(self) -> None:
-        """No more faults: whatever is not dead comes to its end."""
+        """Checks that every job that is not dead can still be claimed and acked."""
         for session in self.sessions:
             while session.layers:
                 self.roll_back(session)
-        say(self.stage.conn, "count(resume(job_id)) from jobs")
+        run_step(self.stage.conn, "count(resume(job_id)) from jobs")
         self.wait(10)
         left = [job_id for job_id, job in sorted(self.jobs.items()) if job and not job.dead]
         query = "select job_id from claim('q', 'w', 1000) order by ack(job_id, token), job_id"
@@ -313,15 +317,15 @@ class Steps(RuleBasedStateMachine):
 
 
 def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
-    """Play so many runs, which the seed chooses; answers what was answered, and how often."""
+    """Executes seeded runs and returns the counts of (function, result)."""
 
-    class Staged(Steps):
+    class BoundMachine(QueueMachine):
         pass
 
-    Staged.stage = stage
-    Staged.answers = Counter()
+    BoundMachine.stage = stage
+    BoundMachine.results = Counter()
     run_state_machine_as_test(
-        hypothesis.seed(seed)(Staged),
+        hypothesis.seed(seed)(BoundMachine),
         settings=hypothesis.settings(
             max_examples=runs,
             stateful_step_count=50,
@@ -336,4 +340,4 @@ def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
             ],
         ),
     )
-    return Staged.answers
+    return BoundMachine.results

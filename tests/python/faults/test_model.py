@@ -1,40 +1,42 @@
-"""The models of tests/model hold, and each safeguard that they name is needed."""
-
-from __future__ import annotations
+"""Each Promela model satisfies its assertions, and violates one when a safeguard is removed."""
 
 import re
 
 import pytest
 
-from harness.oracles.spin import MODELS, Case, cases, faults, missing, search
+from harness.oracles.spin import MODELS, cases, faults, missing, search
 from support.servers import ROOT
 
 PAGE = (ROOT / "docs/explanation/model.md").read_text()
+QUICK = {"lease-true", "lease-TOKEN_NOT_CHECKED"}
 
 
-@pytest.mark.parametrize("case", cases(), ids=str)
-def test_model(case: Case, pytestconfig: pytest.Config) -> None:
-    if pytestconfig.getoption("--pg"):
-        pytest.skip("needs no server: searched in the run on the embedded one")
-    if missing():
-        pytest.skip(f"not installed: {', '.join(missing())}")
-
+@pytest.mark.skipif(bool(missing()), reason=f"not installed: {', '.join(missing())}")
+@pytest.mark.parametrize(
+    "case",
+    [
+        case if str(case) in QUICK else pytest.param(case, marks=pytest.mark.slow)
+        for case in cases()
+    ],
+    ids=str,
+)
+def test_model(case):
     outcome = search(case)
 
     if case.fault is None:
         assert outcome.violation is None
     else:
-        assert outcome.violation, "nothing happens without this safeguard"
+        assert outcome.violation, "removing the safeguard caused no violation"
 
 
-def test_the_page_explains_each_fault() -> None:
+def test_the_page_explains_each_fault():
     named = re.findall(r"^\| `([A-Z_]+)`", PAGE, re.MULTILINE)
 
     assert sorted(named) == sorted(fault for model in MODELS for fault in faults(model))
 
 
-def test_the_page_names_what_exists() -> None:
-    """Each step is in its model, and what it stands for in the SQL."""
+def test_the_page_names_existing_steps_and_functions():
+    """Each documented step exists in its model, and each function exists in the schema."""
     rows = re.findall(r"^\| (\w+) \| (.*) \| ((?:`\w+`(?:, )?)+) \|$", PAGE, re.MULTILINE)
     functions = {path.stem for path in (ROOT / "sql/functions").rglob("*.sql")}
 

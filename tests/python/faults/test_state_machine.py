@@ -1,11 +1,4 @@
-"""Random steps of three sessions, with transactions, savepoints and killed backends.
-
-`make lab ARGS=steps` goes on with others for as long as one likes.
-"""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+"""Seeded random calls from three sessions, with savepoints, rollbacks and terminated backends."""
 
 import pytest
 
@@ -13,13 +6,7 @@ from harness.oracles.state_machine import play
 from harness.races.interleaving import staged
 from support.injection import inject, trigger, wrap
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from harness.races.interleaving import Stage
-    from support.servers import Server
-
-PLANTS = {
+FAULTS = {
     "ack ignores the token": wrap(
         "ack", before="$2 := coalesce((select j.token from job j where j.id = $1), $2);"
     ),
@@ -32,19 +19,21 @@ PLANTS = {
 }
 
 
-@pytest.fixture
-def stage(server: Server, template: str) -> Iterator[Stage]:
+@pytest.mark.parametrize(
+    ("runs", "distinct_results"), [(10, 10), pytest.param(40, 20, marks=pytest.mark.slow)]
+)
+def test_the_queue_matches_the_model(opened, runs, distinct_results):
+    assert len(play(opened, seed=1, runs=runs)) > distinct_results
+
+
+def test_the_faults_install(conn):
+    inject(conn, *FAULTS.values())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", FAULTS)
+def test_an_injected_fault_is_detected(server, template, fault):
     with staged(server, template) as stage:
-        yield stage
-
-
-def test_the_queue_does_as_its_model(stage: Stage) -> None:
-    answers = play(stage, seed=1, runs=40)
-    assert len(answers) > 20
-
-
-@pytest.mark.parametrize("plant", PLANTS)
-def test_a_planted_fault_is_noticed(stage: Stage, plant: str) -> None:
-    inject(stage.conn, PLANTS[plant])
-    with pytest.raises(AssertionError):
-        play(stage, seed=1, runs=1000)
+        inject(stage.conn, FAULTS[fault])
+        with pytest.raises(AssertionError):
+            play(stage, seed=1, runs=1000)

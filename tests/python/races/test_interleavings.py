@@ -1,26 +1,18 @@
-"""Claims, settling calls and control functions meet at one job: each order, both ends."""
-
-from __future__ import annotations
+"""Races between claims, settle calls and control functions on one job."""
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import pytest
 
-from harness.races.interleaving import Place, Race, Stage, late, meet, say, staged
+from harness.races.interleaving import Race, interleave, late, run_step
 from support.servers import wait_for_lock, wait_until
 from support.sql import Call
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
 
 ENQUEUE = "job_id from enqueue('q')"
 LATER = "job_id from enqueue('q', delay => '1 hour')"
 CLAIM = "job_id from claim('q', 'w')"
 ACK = "ack(1, 1)"
-BEAT = "outcome from heartbeat(1, 1)"
+HEARTBEAT = "outcome from heartbeat(1, 1)"
 RELEASE = "release(1, 1)"
 CANCEL = "cancel(1)"
 SUSPEND = "suspend(1)"
@@ -40,23 +32,20 @@ scheduled = [LATER]
 suspended = [ENQUEUE, SUSPEND]
 
 
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
-
-
-@pytest.fixture
-def stage(opened: Stage) -> Stage:
-    return opened.fresh("create_queue('q', retry_delay => '0')")
-
-
 @pytest.mark.parametrize(
     "race",
     [
         Race(waiting, CLAIM, CLAIM, None, RUNNING, then={CLAIM: None}),
         Race(waiting, CLAIM, CLAIM, None, RUNNING, commits=False, then={CLAIM: 1}),
-        Race(waiting, CLAIM, CANCEL, "cancelled", [], waits=True, then={ACK: "gone", BEAT: "gone"}),
+        Race(
+            waiting,
+            CLAIM,
+            CANCEL,
+            "cancelled",
+            [],
+            waits=True,
+            then={ACK: "gone", HEARTBEAT: "gone"},
+        ),
         Race(waiting, CLAIM, CANCEL, "cancelled", [], commits=False, waits=True),
         Race(waiting, CANCEL, CLAIM, None, [], then={CLAIM: None}),
         Race(waiting, CANCEL, CLAIM, None, RUNNING, commits=False, then={CLAIM: 1}),
@@ -90,51 +79,51 @@ def stage(opened: Stage) -> Stage:
     ],
     ids=str,
 )
-def test_a_waiting_job(stage: Stage, race: Race) -> None:
+def test_races_on_an_unclaimed_job(stage, race):
     stage.race(race)
 
 
 @pytest.mark.parametrize("keep_done", [False, True])
 @pytest.mark.parametrize(
-    ("one", "commits", "other", "hears", "outcome"),
+    ("one", "commits", "other", "expected", "outcome"),
     [
         (CANCEL, True, ACK, "gone", "cancelled"),
         (CANCEL, False, ACK, "acked", "done"),
         (ACK, True, CANCEL, "gone", "done"),
         (ACK, False, CANCEL, "cancelled", "cancelled"),
-        (CANCEL, True, BEAT, "gone", "cancelled"),
-        (BEAT, True, CANCEL, "cancelled", "cancelled"),
-        (BEAT, False, CANCEL, "cancelled", "cancelled"),
+        (CANCEL, True, HEARTBEAT, "gone", "cancelled"),
+        (HEARTBEAT, True, CANCEL, "cancelled", "cancelled"),
+        (HEARTBEAT, False, CANCEL, "cancelled", "cancelled"),
         (ACK, True, ACK, "gone", "done"),
         (ACK, False, ACK, "acked", "done"),
         ("require_lease(1, 1)", True, CANCEL, "cancelled", "cancelled"),
         (CANCEL, True, "require_lease(1, 1)", "JQ003", "cancelled"),
     ],
 )
-def test_a_running_job_ends_once(
-    stage: Stage, keep_done: bool, one: str, commits: bool, other: str, hears: str, outcome: str
-) -> None:
+def test_a_running_job_ends_once(stage, keep_done, one, commits, other, expected, outcome):
     if keep_done:
         stage.say("alter_queue('q', keep_done => '1 day')")
-    ends = [(1, outcome, 1, 1)] if keep_done else []
-    after = {ACK: "gone", BEAT: "gone", CANCEL: "gone", CLAIM: None}
-    stage.race(Race(claimed, one, other, hears, ends, commits=commits, waits=True, then=after))
+    final_jobs = [(1, outcome, 1, 1)] if keep_done else []
+    after = {ACK: "gone", HEARTBEAT: "gone", CANCEL: "gone", CLAIM: None}
+    stage.race(
+        Race(claimed, one, other, expected, final_jobs, commits=commits, waits=True, then=after)
+    )
 
 
 @pytest.mark.parametrize("end", ["dead_letter(1, 1)", "retry(1, 1)"])
-def test_the_last_attempt_ends_once(stage: Stage, end: str) -> None:
-    """Who comes second does not say that the job is dead."""
+def test_the_last_attempt_ends_once(stage, end):
+    """The second call returns "gone", not "dead"."""
     stage.say("alter_queue('q', max_attempts => 1)")
     stage.race(Race(claimed, ACK, end, "gone", [], waits=True))
 
 
-def test_a_required_lease_can_be_renewed(stage: Stage) -> None:
-    """A handler's transaction does not hold up the heartbeats of its worker."""
-    stage.race(Race(claimed, "require_lease(1, 1)", BEAT, "extended", RUNNING))
+def test_a_required_lease_can_be_renewed(stage):
+    """A handler's transaction does not block its worker's heartbeats."""
+    stage.race(Race(claimed, "require_lease(1, 1)", HEARTBEAT, "extended", RUNNING))
 
 
-def test_a_heartbeat_goes_on_after_a_cancel_that_did_not_come_off(stage: Stage) -> None:
-    stage.race(Race(claimed, CANCEL, BEAT, "extended", RUNNING, commits=False, waits=True))
+def test_heartbeat_succeeds_after_a_rolled_back_cancel(stage):
+    stage.race(Race(claimed, CANCEL, HEARTBEAT, "extended", RUNNING, commits=False, waits=True))
 
 
 @pytest.mark.parametrize(
@@ -190,15 +179,15 @@ def test_a_heartbeat_goes_on_after_a_cancel_that_did_not_come_off(stage: Stage) 
     ],
     ids=str,
 )
-def test_a_job_that_changes_its_place_is_claimed_there(stage: Stage, race: Race) -> None:
+def test_moved_job_is_claimed_at_its_new_position(stage, race):
     stage.say(*race.given)
-    # The mark of the lane above goes past the place that the job has in its own.
+    # Advance the watermark of the higher-priority lane past the job's current run_at.
     wait_until(lambda: stage.say("_time_bucket(_now()) > enqueued_at from job"))
     stage.say("enqueue('q', priority => 5)", CLAIM, "sweep()")
     assert stage.say("max(head) > (select j.enqueued_at from job j where j.id = 1) from mark")
     stage.say("cancel(2)")
     stage.race(replace(race, given=[]))
-    if race.ends == READY:
+    if race.final_jobs == READY:
         assert stage.say(CLAIM) == 1
         assert stage.say(CLAIM, ACK) == "acked"
         assert stage.places() == []
@@ -214,57 +203,53 @@ def test_a_job_that_changes_its_place_is_claimed_there(stage: Stage, race: Race)
         (suspended, RESUME, RAISE, 5),
     ],
 )
-def test_the_second_is_announced_where_the_job_ends_up(
-    stage: Stage, given: list[str], one: str, other: str, priority: int
-) -> None:
-    """So no mark of that lane goes past the job while it is not committed."""
+def test_second_call_registers_in_the_final_lane(stage, given, one, other, priority):
+    """Registration keeps that lane's watermark from passing the uncommitted job."""
     stage.say(*given)
     first, second = stage.session(), stage.session()
     with second.transaction():
-        meet(stage.conn, (first, one), (second, other), commits=True, waits=True)
-        announced = stage.conn.execute(
+        interleave(stage.conn, (first, one), (second, other), commits=True, waits=True)
+        registered = stage.conn.execute(
             "select count(*) from pg_locks where pid = %s and locktype = 'advisory'"
             " and (classid::bigint << 32) | objid::bigint = _lane_lock_key((1 << 16) + 32768 + %s)",
             [second.info.backend_pid, priority],
         ).fetchone()
-        assert announced == (1,)
+        assert registered == (1,)
     assert stage.say(CLAIM, PRIORITY) == priority
 
 
-@pytest.mark.parametrize(("commits", "purged", "ends"), [(True, 0, RUNNING), (False, 1, [])])
-def test_a_purge_waits_for_claims_and_leaves_alone_what_they_took(
-    stage: Stage, commits: bool, purged: int, ends: list[Place]
-) -> None:
-    stage.race(Race(waiting, CLAIM, "purge_queue('q')", purged, ends, commits=commits, waits=True))
+@pytest.mark.parametrize(("commits", "purged", "final_jobs"), [(True, 0, RUNNING), (False, 1, [])])
+def test_purge_waits_for_a_claim_and_keeps_the_claimed_job(stage, commits, purged, final_jobs):
+    stage.race(
+        Race(waiting, CLAIM, "purge_queue('q')", purged, final_jobs, commits=commits, waits=True)
+    )
 
 
 TWICE = "string_agg(outcome, ' ') from release_many('{%s}', '{1,1,1}')"
-"""A batch that names a job twice is settled one by one."""
+"""A batch with a duplicate job id, which is settled one item at a time."""
 
 
-def test_batches_that_name_jobs_twice_in_different_orders(stage: Stage) -> None:
-    """They lock in id order first, and so meet in no deadlock."""
+def test_batches_with_duplicate_ids_do_not_deadlock(stage):
+    """Each batch locks all its jobs in id order before it settles any."""
     stage.say(ENQUEUE, ENQUEUE, ENQUEUE, "count(*) from claim('q', 'w', 3)")
     holder, one, other = stage.session(), stage.session(), stage.session()
     other.execute("set statement_timeout = '5s'")
     with holder.transaction(force_rollback=True):
-        assert say(holder, ACK) == "acked"
+        assert run_step(holder, ACK) == "acked"
         call = Call(one, f"select {TWICE % '3,1,1'}")
         wait_for_lock(stage.conn, one.info.backend_pid)
-        assert say(other, TWICE % "2,3,3") == "released released lost"
+        assert run_step(other, TWICE % "2,3,3") == "released released lost"
     assert call.end() == "lost released lost"
 
 
 @pytest.mark.parametrize(
     ("given", "one", "other"),
     [
-        ([RELEASE, CLAIM], BEAT.replace("1)", "2)"), TWICE % "1,1,1"),
+        ([RELEASE, CLAIM], HEARTBEAT.replace("1)", "2)"), TWICE % "1,1,1"),
         ([], late("count from sweep() where task = 'recovered'"), late(TWICE % "1,1,1")),
     ],
     ids=["token", "lease"],
 )
-def test_a_batch_that_names_a_stale_job_twice_waits_for_nobody(
-    stage: Stage, given: list[str], one: str, other: str
-) -> None:
-    ends = [(1, "running", 1, 2)] if given else [(1, "ready", 1, 1)]
-    stage.race(Race([*claimed, *given], one, other, "lost lost lost", ends))
+def test_batch_with_a_duplicate_stale_lease_does_not_wait(stage, given, one, other):
+    final_jobs = [(1, "running", 1, 2)] if given else [(1, "ready", 1, 1)]
+    stage.race(Race([*claimed, *given], one, other, "lost lost lost", final_jobs))

@@ -1,21 +1,12 @@
-"""Dead jobs and dead letters: each comes back once, or is discarded once."""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+"""Concurrent calls redrive or discard each dead job and dead letter exactly once."""
 
 import pytest
 
-from harness.races.interleaving import Place, Race, Stage, late, staged
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
+from harness.races.interleaving import Race, late
 
 CLAIM = "job_id from claim('q', 'w', 2)"
 IDS = "array_agg(job_id order by job_id) from redrive(array[1, 2])"
-SDI = "array_agg(job_id order by job_id) from redrive(array[2, 1])"
+REVERSED_IDS = "array_agg(job_id order by job_id) from redrive(array[2, 1])"
 ONE = "array_agg(job_id) from redrive(array[2])"
 QUEUE = "array_agg(job_id order by job_id) from redrive(queue => 'q')"
 FIRST = "array_agg(job_id) from redrive(queue => 'q', n => 1)"
@@ -24,10 +15,11 @@ DISCARD_QUEUE = "discard_dead(queue => 'q')"
 PURGE_DEAD = late("count from sweep() where task = 'purged'")
 
 DEAD = [(1, "dead", 1, 1), (2, "dead", 1, 1)]
-BACK = [(1, "ready", 0, 1), (2, "ready", 0, 1)]
-NONE: list[Place] = []
+REDRIVEN = [(1, "ready", 0, 1), (2, "ready", 0, 1)]
+NONE = []
 
 dead = [
+    "alter_queue('q', keep_dead => '1 hour')",
     "enqueue_many('q', array['1', '2']::jsonb[])",
     "claim('q', 'w', 2)",
     "dead_letter(1, 1)",
@@ -35,45 +27,34 @@ dead = [
 ]
 
 
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
-
-
-@pytest.fixture
-def stage(opened: Stage) -> Stage:
-    return opened.fresh("create_queue('q', keep_dead => '1 hour')")
-
-
 @pytest.mark.parametrize(
     "race",
     [
-        Race(dead, IDS, IDS, "JQ003", BACK, waits=True),
-        Race(dead, IDS, IDS, [1, 2], BACK, commits=False, waits=True),
-        Race(dead, IDS, SDI, "JQ003", BACK, waits=True),
-        Race(dead, IDS, SDI, [1, 2], BACK, commits=False, waits=True),
-        # All or none: the one that is still dead stays so.
-        Race(dead, ONE, IDS, "JQ003", [DEAD[0], BACK[1]], waits=True),
-        Race(dead, ONE, IDS, [1, 2], BACK, commits=False, waits=True),
-        Race(dead, IDS, ONE, "JQ003", BACK, waits=True),
-        Race(dead, QUEUE, QUEUE, None, BACK, then={QUEUE: None}),
-        Race(dead, QUEUE, QUEUE, None, BACK, commits=False, then={QUEUE: [1, 2]}),
-        Race(dead, FIRST, QUEUE, [2], BACK),
-        Race(dead, FIRST, QUEUE, [2], [DEAD[0], BACK[1]], commits=False),
-        Race(dead, FIRST, FIRST, [2], BACK),
-        Race(dead, QUEUE, IDS, "JQ003", BACK, waits=True),
-        Race(dead, QUEUE, IDS, [1, 2], BACK, commits=False, waits=True),
-        Race(dead, IDS, QUEUE, None, BACK),
-        Race(dead, IDS, IDS, "40001", BACK, waits=True, isolation="repeatable read"),
-        Race(dead, IDS, DISCARD, "JQ003", BACK, waits=True),
+        Race(dead, IDS, IDS, "JQ003", REDRIVEN, waits=True),
+        Race(dead, IDS, IDS, [1, 2], REDRIVEN, commits=False, waits=True),
+        Race(dead, IDS, REVERSED_IDS, "JQ003", REDRIVEN, waits=True),
+        Race(dead, IDS, REVERSED_IDS, [1, 2], REDRIVEN, commits=False, waits=True),
+        # A redrive by ids is atomic, so job 1 stays dead.
+        Race(dead, ONE, IDS, "JQ003", [DEAD[0], REDRIVEN[1]], waits=True),
+        Race(dead, ONE, IDS, [1, 2], REDRIVEN, commits=False, waits=True),
+        Race(dead, IDS, ONE, "JQ003", REDRIVEN, waits=True),
+        Race(dead, QUEUE, QUEUE, None, REDRIVEN, then={QUEUE: None}),
+        Race(dead, QUEUE, QUEUE, None, REDRIVEN, commits=False, then={QUEUE: [1, 2]}),
+        Race(dead, FIRST, QUEUE, [2], REDRIVEN),
+        Race(dead, FIRST, QUEUE, [2], [DEAD[0], REDRIVEN[1]], commits=False),
+        Race(dead, FIRST, FIRST, [2], REDRIVEN),
+        Race(dead, QUEUE, IDS, "JQ003", REDRIVEN, waits=True),
+        Race(dead, QUEUE, IDS, [1, 2], REDRIVEN, commits=False, waits=True),
+        Race(dead, IDS, QUEUE, None, REDRIVEN),
+        Race(dead, IDS, IDS, "40001", REDRIVEN, waits=True, isolation="repeatable read"),
+        Race(dead, IDS, DISCARD, "JQ003", REDRIVEN, waits=True),
         Race(dead, IDS, DISCARD, 2, NONE, commits=False, waits=True),
         Race(dead, DISCARD, IDS, "JQ003", NONE, waits=True),
-        Race(dead, DISCARD, IDS, [1, 2], BACK, commits=False, waits=True),
-        Race(dead, QUEUE, DISCARD_QUEUE, 0, BACK),
+        Race(dead, DISCARD, IDS, [1, 2], REDRIVEN, commits=False, waits=True),
+        Race(dead, QUEUE, DISCARD_QUEUE, 0, REDRIVEN),
         Race(dead, QUEUE, DISCARD_QUEUE, 0, DEAD, commits=False),
         Race(dead, DISCARD_QUEUE, QUEUE, None, NONE),
-        Race(dead, FIRST, DISCARD_QUEUE, 1, [BACK[0]]),
+        Race(dead, FIRST, DISCARD_QUEUE, 1, [REDRIVEN[0]]),
         Race(dead, DISCARD, DISCARD, "JQ003", NONE, waits=True),
         Race(dead, DISCARD, DISCARD, 2, NONE, commits=False, waits=True),
         Race(
@@ -81,21 +62,21 @@ def stage(opened: Stage) -> Stage:
             "count(*) from redrive(array[1, 2], dry_run => true)",
             IDS,
             [1, 2],
-            BACK,
+            REDRIVEN,
             waits=True,
         ),
-        Race(dead, QUEUE, PURGE_DEAD, 0, BACK),
+        Race(dead, QUEUE, PURGE_DEAD, 0, REDRIVEN),
         Race(dead, QUEUE, PURGE_DEAD, 0, NONE, commits=False, then={PURGE_DEAD: 2}),
         Race(dead, PURGE_DEAD, IDS, "JQ003", NONE, waits=True),
-        Race(dead, PURGE_DEAD, IDS, [1, 2], BACK, commits=False, waits=True),
+        Race(dead, PURGE_DEAD, IDS, [1, 2], REDRIVEN, commits=False, waits=True),
         Race(dead, PURGE_DEAD, QUEUE, None, NONE),
     ],
     ids=str,
 )
-def test_a_dead_job_has_one_fate(stage: Stage, race: Race) -> None:
+def test_dead_job_is_redriven_or_discarded_once(stage, race):
     stage.race(race)
-    if race.ends == BACK:
-        # Whoever holds a lease from before the death stays locked out.
+    if race.final_jobs == REDRIVEN:
+        # A token from before the job was dead-lettered stays invalid.
         assert stage.say(CLAIM) == 1
         assert stage.say("ack(1, 1)") == "lost"
         assert stage.say("ack(1, 2)") == "acked"
@@ -103,7 +84,7 @@ def test_a_dead_job_has_one_fate(stage: Stage, race: Race) -> None:
 
 LETTERS = "array_agg(letter_id order by letter_id) from redrive_queue('letters')"
 LETTER = "array_agg(letter_id) from redrive_queue('letters', 1)"
-TAKE = "job_id from claim('letters', 'w')"
+CLAIM_LETTER = "job_id from claim('letters', 'w')"
 
 sent = [
     "create_queue('letters')",
@@ -112,25 +93,25 @@ sent = [
 ]
 
 
-def fresh(*ids: int) -> list[Place]:
+def ready(*ids):
     return [(job_id, "ready", 0, 0) for job_id in ids]
 
 
 @pytest.mark.parametrize(
     "race",
     [
-        Race(sent, LETTERS, LETTERS, None, fresh(5, 6), then={LETTERS: None}),
-        Race(sent, LETTERS, LETTERS, None, fresh(7, 8), commits=False, then={LETTERS: [3, 4]}),
-        Race(sent, LETTER, LETTERS, [4], fresh(5, 6)),
-        Race(sent, LETTER, LETTERS, [4], fresh(3, 6), commits=False),
-        Race(sent, LETTERS, TAKE, None, fresh(5, 6)),
-        Race(sent, LETTERS, TAKE, None, fresh(3, 4), commits=False),
-        Race(sent, TAKE, LETTERS, [4], [(3, "running", 1, 1), *fresh(5)]),
-        Race(sent, TAKE, LETTERS, [4], fresh(3, 5), commits=False),
-        Race(sent, LETTERS, "cancel(3)", "gone", fresh(5, 6), waits=True),
-        Race(sent, LETTERS, "cancel(3)", "cancelled", fresh(4), commits=False, waits=True),
-        Race(sent, "cancel(3)", LETTERS, [4], fresh(5)),
-        Race(sent, "cancel(3)", LETTERS, [4], fresh(3, 5), commits=False),
+        Race(sent, LETTERS, LETTERS, None, ready(5, 6), then={LETTERS: None}),
+        Race(sent, LETTERS, LETTERS, None, ready(7, 8), commits=False, then={LETTERS: [3, 4]}),
+        Race(sent, LETTER, LETTERS, [4], ready(5, 6)),
+        Race(sent, LETTER, LETTERS, [4], ready(3, 6), commits=False),
+        Race(sent, LETTERS, CLAIM_LETTER, None, ready(5, 6)),
+        Race(sent, LETTERS, CLAIM_LETTER, None, ready(3, 4), commits=False),
+        Race(sent, CLAIM_LETTER, LETTERS, [4], [(3, "running", 1, 1), *ready(5)]),
+        Race(sent, CLAIM_LETTER, LETTERS, [4], ready(3, 5), commits=False),
+        Race(sent, LETTERS, "cancel(3)", "gone", ready(5, 6), waits=True),
+        Race(sent, LETTERS, "cancel(3)", "cancelled", ready(4), commits=False, waits=True),
+        Race(sent, "cancel(3)", LETTERS, [4], ready(5)),
+        Race(sent, "cancel(3)", LETTERS, [4], ready(3, 5), commits=False),
         Race(
             sent,
             LETTERS,
@@ -150,53 +131,55 @@ def fresh(*ids: int) -> list[Place]:
     ],
     ids=str,
 )
-def test_a_letter_is_replayed_once(stage: Stage, race: Race) -> None:
+def test_dead_letter_is_redriven_once(stage, race):
     stage.race(race)
     payloads = stage.conn.execute(
         "select coalesce(payload -> 'payload', payload) as n from all_jobs"
         " where coalesce(payload -> 'payload', payload) is not null order by 1"
     ).fetchall()
-    left = [(1,), (2,)] if len(race.ends) == 2 else [(2,)]
+    left = [(1,), (2,)] if len(race.final_jobs) == 2 else [(2,)]
     assert payloads == left
 
 
-BURY = "dead_letter(1, 1)"
+DEAD_LETTER = "dead_letter(1, 1)"
 running = ["create_queue('letters')", "enqueue('q')", "claim('q', 'w')"]
-DIVERT = "alter_queue('q', dead_letter_queue => 'letters')"
-UNDIVERT = "alter_queue('q', reset => '{dead_letter_queue}')"
-DROP_LETTERS = "drop_queue('letters')"
+SET_DLQ = "alter_queue('q', dead_letter_queue => 'letters')"
+RESET_DLQ = "alter_queue('q', reset => '{dead_letter_queue}')"
+DROP_DLQ = "drop_queue('letters')"
 
 
 @pytest.mark.parametrize(
     "race",
     [
-        Race(running, DIVERT, BURY, "dead", [(1, "dead", 1, 1)]),
-        Race(running, BURY, DIVERT, True, [(1, "dead", 1, 1)]),
-        Race([*running, DIVERT], UNDIVERT, BURY, "dead", [(2, "ready", 0, 0)]),
-        Race([*running, DIVERT], BURY, UNDIVERT, True, [(2, "ready", 0, 0)]),
-        Race([*running, DIVERT], BURY, UNDIVERT, True, [(1, "running", 1, 1)], commits=False),
+        Race(running, SET_DLQ, DEAD_LETTER, "dead", [(1, "dead", 1, 1)]),
+        Race(running, DEAD_LETTER, SET_DLQ, True, [(1, "dead", 1, 1)]),
+        Race([*running, SET_DLQ], RESET_DLQ, DEAD_LETTER, "dead", [(2, "ready", 0, 0)]),
+        Race([*running, SET_DLQ], DEAD_LETTER, RESET_DLQ, True, [(2, "ready", 0, 0)]),
+        Race(
+            [*running, SET_DLQ], DEAD_LETTER, RESET_DLQ, True, [(1, "running", 1, 1)], commits=False
+        ),
     ],
     ids=str,
 )
-def test_a_job_dies_as_its_queue_s_letters_are_diverted(stage: Stage, race: Race) -> None:
+def test_dead_letter_races_with_a_change_of_dead_letter_queue(stage, race):
     stage.race(race)
 
 
-def test_a_letter_outlives_the_queue_that_it_was_sent_to(stage: Stage) -> None:
-    """Its sender was open when that queue was dropped: it is found among the dead."""
-    stage.say(*running, DIVERT)
+def test_dead_letter_survives_a_concurrent_drop_of_its_queue(stage):
+    """The letter commits after the drop, so a sweep moves it to dead_jobs."""
+    stage.say(*running, SET_DLQ)
     sender = stage.session()
     with sender.transaction():
-        assert sender.execute(f"select {BURY}".encode()).fetchone() == ("dead",)
-        assert stage.say(UNDIVERT) is True
-        assert stage.say(DROP_LETTERS) == 0
+        assert sender.execute(f"select {DEAD_LETTER}".encode()).fetchone() == ("dead",)
+        assert stage.say(RESET_DLQ) is True
+        assert stage.say(DROP_DLQ) == 0
     assert stage.say("count from sweep() where task = 'dropped'") == 1
     assert stage.places() == [(2, "dead", 0, 0)]
     assert stage.say("reason || (payload ->> 'job_id') from dead_jobs") == "queue dropped1"
 
 
-GONE = "count(*) from queues where queue = 'letters'"
-DIVERTED = "count(*) from queues where dead_letter_queue = 'letters'"
+DLQ_COUNT = "count(*) from queues where queue = 'letters'"
+DLQ_USERS = "count(*) from queues where dead_letter_queue = 'letters'"
 
 
 @pytest.mark.parametrize(
@@ -204,91 +187,91 @@ DIVERTED = "count(*) from queues where dead_letter_queue = 'letters'"
     [
         Race(
             running,
-            DIVERT,
-            DROP_LETTERS,
+            SET_DLQ,
+            DROP_DLQ,
             "JQ004",
             [(1, "running", 1, 1)],
             waits=True,
-            then={GONE: 1, DIVERTED: 1},
+            then={DLQ_COUNT: 1, DLQ_USERS: 1},
         ),
         Race(
             running,
-            DIVERT,
-            DROP_LETTERS,
+            SET_DLQ,
+            DROP_DLQ,
             0,
             [(1, "running", 1, 1)],
             commits=False,
             waits=True,
-            then={GONE: 0, DIVERTED: 0},
+            then={DLQ_COUNT: 0, DLQ_USERS: 0},
         ),
         Race(
             running,
-            DROP_LETTERS,
-            DIVERT,
+            DROP_DLQ,
+            SET_DLQ,
             "JQ001",
             [(1, "running", 1, 1)],
             waits=True,
-            then={GONE: 0, DIVERTED: 0},
+            then={DLQ_COUNT: 0, DLQ_USERS: 0},
         ),
         Race(
             running,
-            DROP_LETTERS,
-            DIVERT,
+            DROP_DLQ,
+            SET_DLQ,
             True,
             [(1, "running", 1, 1)],
             commits=False,
             waits=True,
-            then={GONE: 1, DIVERTED: 1},
+            then={DLQ_COUNT: 1, DLQ_USERS: 1},
         ),
         Race(
-            [*running, DIVERT],
-            UNDIVERT,
-            DROP_LETTERS,
+            [*running, SET_DLQ],
+            RESET_DLQ,
+            DROP_DLQ,
             0,
             [(1, "running", 1, 1)],
             waits=True,
-            then={GONE: 0, DIVERTED: 0},
+            then={DLQ_COUNT: 0, DLQ_USERS: 0},
         ),
         Race(
-            [*running, DIVERT],
-            UNDIVERT,
-            DROP_LETTERS,
+            [*running, SET_DLQ],
+            RESET_DLQ,
+            DROP_DLQ,
             "JQ004",
             [(1, "running", 1, 1)],
             commits=False,
             waits=True,
-            then={GONE: 1, DIVERTED: 1},
+            then={DLQ_COUNT: 1, DLQ_USERS: 1},
         ),
         Race(
             running,
             "create_queue('r', dead_letter_queue => 'letters')",
-            DROP_LETTERS,
+            DROP_DLQ,
             "JQ004",
             [(1, "running", 1, 1)],
             waits=True,
-            then={GONE: 1, DIVERTED: 1},
+            then={DLQ_COUNT: 1, DLQ_USERS: 1},
         ),
         Race(
             running,
-            DROP_LETTERS,
+            DROP_DLQ,
             "create_queue('r', dead_letter_queue => 'letters')",
             "JQ001",
             [(1, "running", 1, 1)],
             waits=True,
-            then={GONE: 0, DIVERTED: 0},
+            then={DLQ_COUNT: 0, DLQ_USERS: 0},
         ),
-        # Two that would send in a circle.
+        # Together these two changes would form a cycle.
         Race(
             running,
-            DIVERT,
+            SET_DLQ,
             "alter_queue('letters', dead_letter_queue => 'q')",
             "JQ004",
             [(1, "running", 1, 1)],
             waits=True,
-            then={DIVERTED: 1},
+            then={DLQ_USERS: 1},
         ),
     ],
     ids=str,
 )
-def test_a_queue_that_takes_letters_is_there(stage: Stage, race: Race) -> None:
+def test_configured_dead_letter_queue_always_exists(stage, race):
     stage.race(race)

@@ -1,30 +1,21 @@
-"""Producers, claims and whoever ends a job meet in one group: one at a time, and nobody stranded.
+"""Races within a group: the group limit holds and no job is stranded.
 
-All jobs are of the group g, but for what a test says.
+Jobs belong to group "g" unless a test says otherwise.
 """
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
 
 import pytest
 
-from harness.races.interleaving import CLOCK, Race, Stage, late, meet, say, staged
+from harness.races.interleaving import Race, interleave, late, run_step
 from support.servers import wait_for_lock, wait_until
 from support.sql import Call
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
 
 ENQUEUE = "job_id from enqueue('q', group_key => 'g')"
 CLAIM = "job_id from claim('q', 'w')"
 NEXT = "job_id from claim('q', 'w', 9)"
-"""Comes up short, and so lets those wait that are behind."""
+"""Requests more jobs than can run, which makes the claim park the group's backlog."""
 ACK = "ack(1, 1)"
 RETRY = "retry(1, 1)"
-BURY = "dead_letter(1, 1)"
+DEAD_LETTER = "dead_letter(1, 1)"
 CANCEL = "cancel(1)"
 SUSPEND = "suspend(2)"
 
@@ -36,58 +27,45 @@ THIRD_WAITS = (3, "waiting", 0, 0)
 two = [ENQUEUE, ENQUEUE]
 busy = [ENQUEUE, CLAIM]
 behind = [*two, CLAIM]
-"""The second is due, and claims pass it."""
+"""Job 1 is running. Job 2 is due but not yet parked."""
 parked = [*behind, CLAIM]
-"""The second was put out of the way by a claim."""
+"""Job 1 is running. A claim has parked job 2."""
 
 
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
-
-
-@pytest.fixture
-def stage(opened: Stage) -> Stage:
-    return opened.fresh("create_queue('q', retry_delay => '0')")
-
-
-@pytest.mark.parametrize("end", [ACK, BURY, CANCEL])
+@pytest.mark.parametrize("end", [ACK, DEAD_LETTER, CANCEL])
 @pytest.mark.parametrize("given", [busy, parked])
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_producer_meets_the_end_of_the_head(
-    stage: Stage, given: list[str], end: str, commits: bool
-) -> None:
-    """Neither waits for the other, and then the next one has its turn."""
-    answer = {ACK: "acked", BURY: "dead", CANCEL: "cancelled"}[end]
-    left = [(1, "dead", 1, 1)] if end == BURY else []
+def test_enqueue_races_with_finishing_the_group_head(stage, given, end, commits):
+    """Neither call blocks, and the next job can be claimed afterwards."""
+    result = {ACK: "acked", DEAD_LETTER: "dead", CANCEL: "cancelled"}[end]
+    left = [(1, "dead", 1, 1)] if end == DEAD_LETTER else []
     following = 2 if given == parked or commits else None
     new = 3 if given == parked else 2
     second = [SECOND_RUNS] if following else []
     third = [THIRD_WAITS] if given == parked and commits else []
     after = {NEXT: following}
-    ends = [*left, *second, *third]
-    stage.race(Race(given, ENQUEUE, end, answer, ends, commits=commits, then=after))
+    final_jobs = [*left, *second, *third]
+    stage.race(Race(given, ENQUEUE, end, result, final_jobs, commits=commits, then=after))
 
-    # The other order.
+    # Repeat with the two calls swapped.
     stage.fresh("create_queue('q', retry_delay => '0')")
     if commits:
-        ends = [*left, SECOND_RUNS, *([THIRD_WAITS] if given == parked else [])]
+        final_jobs = [*left, SECOND_RUNS, *([THIRD_WAITS] if given == parked else [])]
         after = {NEXT: 2}
     else:
         waiting = (new, "waiting", 0, 0)
-        ends = [RUNNING, *([SECOND_WAITS] if given == parked else []), waiting]
+        final_jobs = [RUNNING, *([SECOND_WAITS] if given == parked else []), waiting]
         after = {NEXT: None}
-    stage.race(Race(given, end, ENQUEUE, new, ends, commits=commits, then=after))
+    stage.race(Race(given, end, ENQUEUE, new, final_jobs, commits=commits, then=after))
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_two_producers_in_an_idle_group(stage: Stage, commits: bool) -> None:
-    """What is committed runs, whoever else is open; who commits later waits for its turn."""
+def test_two_producers_in_an_idle_group(stage, commits):
+    """The job that commits first runs first, even if the other was enqueued earlier."""
     first, second = stage.session(), stage.session()
     with first.transaction(force_rollback=not commits):
-        assert say(first, ENQUEUE) == 1
-        assert say(second, ENQUEUE) == 2
+        assert run_step(first, ENQUEUE) == 1
+        assert run_step(second, ENQUEUE) == 2
         assert stage.say(CLAIM) == 2
     assert stage.say(CLAIM) is None
     assert stage.places() == ([(1, "waiting", 0, 0)] if commits else []) + [SECOND_RUNS]
@@ -108,20 +86,18 @@ def test_two_producers_in_an_idle_group(stage: Stage, commits: bool) -> None:
     ],
     ids=str,
 )
-def test_claims_of_one_group(stage: Stage, race: Race) -> None:
+def test_claims_of_one_group(stage, race):
     stage.race(race)
 
 
 @pytest.mark.parametrize("commits", [True, False])
-@pytest.mark.parametrize("end", [ACK, BURY, CANCEL])
-def test_whoever_ends_the_head_sees_who_has_just_been_put_behind_it(
-    stage: Stage, end: str, commits: bool
-) -> None:
-    """The claim has locked the head before it let the second wait for it."""
-    answer = {ACK: "acked", BURY: "dead", CANCEL: "cancelled"}[end]
-    left = [(1, "dead", 1, 1)] if end == BURY else []
+@pytest.mark.parametrize("end", [ACK, DEAD_LETTER, CANCEL])
+def test_finishing_the_head_unparks_a_concurrently_parked_job(stage, end, commits):
+    """The claim locks the group head before it parks the second job."""
+    result = {ACK: "acked", DEAD_LETTER: "dead", CANCEL: "cancelled"}[end]
+    left = [(1, "dead", 1, 1)] if end == DEAD_LETTER else []
     race = Race(
-        behind, CLAIM, end, answer, [*left, SECOND_RUNS], commits=commits, waits=True,
+        behind, CLAIM, end, result, [*left, SECOND_RUNS], commits=commits, waits=True,
         then={NEXT: 2},
     )  # fmt: skip
     stage.race(race)
@@ -134,7 +110,7 @@ STRANDED = "count from sweep() where task = 'stranded'"
     "race",
     [
         Race(parked, SUSPEND, ACK, "acked", [(2, "suspended", 0, 0)], then={STRANDED: 0}),
-        # Whom nobody could let go is found by the next sweep.
+        # The ack skips the locked job, and the next sweep unparks it.
         Race(parked, SUSPEND, ACK, "acked", [SECOND_RUNS], commits=False,
             then={STRANDED: 1, CLAIM: 2}),
         Race(parked, "cancel(2)", ACK, "acked", [], then={STRANDED: 0}),
@@ -144,57 +120,63 @@ STRANDED = "count from sweep() where task = 'stranded'"
     ],
     ids=str,
 )  # fmt: skip
-def test_the_head_ends_while_somebody_holds_the_next_one(stage: Stage, race: Race) -> None:
+def test_head_finishes_while_the_next_job_is_locked(stage, race):
     stage.race(race)
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_third_follows_if_the_second_is_taken_away(stage: Stage, commits: bool) -> None:
+def test_third_job_runs_if_the_second_is_cancelled(stage, commits):
     stage.say(*parked, ENQUEUE, CLAIM)
     first, second = stage.session(), stage.session()
-    heard = meet(stage.conn, (first, "cancel(2)"), (second, ACK), commits=commits, waits=False)
-    assert heard == "acked"
+    result = interleave(
+        stage.conn, (first, "cancel(2)"), (second, ACK), commits=commits, waits=False
+    )
+    assert result == "acked"
     assert stage.say(CLAIM) == (3 if commits else 2)
     assert stage.say(CLAIM) is None
     assert stage.say("ack(2, 1)", CLAIM) == (None if commits else 3)
 
 
 RECOVER = late("count from sweep() where task = 'recovered'")
-FETCH = late("count from sweep() where task = 'late'")
+REQUEUE_LATE = late("count from sweep() where task = 'late'")
 
 
 @pytest.mark.parametrize(
     "race",
     [
-        Race(parked, ACK, RECOVER, 0, [SECOND_RUNS], then={FETCH: 1, late(NEXT): 2}),
+        Race(parked, ACK, RECOVER, 0, [SECOND_RUNS], then={REQUEUE_LATE: 1, late(NEXT): 2}),
         Race(parked, ACK, RECOVER, 0, [(1, "running", 2, 2), SECOND_WAITS], commits=False,
-            then={FETCH: 0, late(NEXT): 1}),
+            then={REQUEUE_LATE: 0, late(NEXT): 1}),
         Race(parked, RECOVER, ACK, "lost", [(1, "running", 2, 2), SECOND_WAITS], waits=True,
-            then={FETCH: 0, late(NEXT): 1}),
+            then={REQUEUE_LATE: 0, late(NEXT): 1}),
         Race(parked, RECOVER, ACK, "acked", [SECOND_RUNS], commits=False, waits=True,
-            then={FETCH: 0, late(NEXT): 2}),
+            then={REQUEUE_LATE: 0, late(NEXT): 2}),
     ],
     ids=str,
 )  # fmt: skip
-def test_a_sweep_meets_the_ack_of_the_head(stage: Stage, race: Race) -> None:
-    """A lease that ran out keeps its group's place."""
+def test_sweep_races_with_the_ack_of_the_head(stage, race):
+    """A job whose lease expired keeps its group slot."""
     stage.race(race)
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_run_ends_before_a_job_that_somebody_holds(stage: Stage, commits: bool) -> None:
-    run = "count(*) from claim_group('q', 'w', 9)"
+def test_group_batch_stops_before_a_locked_job(stage, commits):
+    claim = "count(*) from claim_group('q', 'w', 9)"
     second = (2, "suspended", 0, 0) if commits else SECOND_WAITS
-    ends = [RUNNING, second, THIRD_WAITS]
-    stage.race(Race([ENQUEUE, *two], SUSPEND, run, 1, ends, commits=commits, then={run: 0}))
+    final_jobs = [RUNNING, second, THIRD_WAITS]
+    stage.race(
+        Race([ENQUEUE, *two], SUSPEND, claim, 1, final_jobs, commits=commits, then={claim: 0})
+    )
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_claims_of_a_group_with_two_places(stage: Stage, commits: bool) -> None:
-    """The places are not given twice, also if the limit is looked at by two at once."""
+def test_concurrent_claims_respect_a_group_limit_of_two(stage, commits):
     stage.say("alter_queue('q', group_limit => 2)", *two, ENQUEUE)
     first, second = stage.session(), stage.session()
-    assert meet(stage.conn, (first, CLAIM), (second, CLAIM), commits=commits, waits=False) is None
+    assert (
+        interleave(stage.conn, (first, CLAIM), (second, CLAIM), commits=commits, waits=False)
+        is None
+    )
     assert [stage.say(CLAIM) for _ in range(3)] == ([2, None, None] if commits else [1, 2, None])
     assert stage.say("ack(1, 1)", CLAIM) == 3
 
@@ -205,7 +187,7 @@ DISCARD = "discard_dead('{1}')"
 
 
 @pytest.mark.parametrize(
-    ("one", "other", "commits", "hears", "runs"),
+    ("one", "other", "commits", "expected", "runs"),
     [
         (UNBLOCK, UNBLOCK, True, 0, 2),
         (UNBLOCK, UNBLOCK, False, 1, 2),
@@ -218,31 +200,28 @@ DISCARD = "discard_dead('{1}')"
         (REDRIVE, DISCARD, True, "JQ003", 1),
     ],
 )
-def test_two_that_let_a_blocked_group_go_on(
-    stage: Stage, one: str, other: str, commits: bool, hears: object, runs: int
-) -> None:
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, BURY)
+def test_two_calls_unblock_the_same_group(stage, one, other, commits, expected, runs):
+    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
     assert stage.say(CLAIM) is None
     first, second = stage.session(), stage.session()
-    heard = meet(stage.conn, (first, one), (second, other), commits=commits, waits=True)
-    assert heard == hears
+    result = interleave(stage.conn, (first, one), (second, other), commits=commits, waits=True)
+    assert result == expected
     assert stage.say(CLAIM) == runs
     assert stage.say(CLAIM) is None
 
 
-def test_a_claim_lets_somebody_wait_for_a_dead_job_that_is_just_let_go(stage: Stage) -> None:
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, BURY)
+def test_unblock_waits_for_a_claim_that_parks_the_backlog(stage):
+    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
     claimer, other = stage.session(), stage.session()
     with claimer.transaction():
-        assert say(claimer, CLAIM) is None
+        assert run_step(claimer, CLAIM) is None
         unblock = Call(other, f"select {UNBLOCK}")
         wait_for_lock(stage.conn, other.info.backend_pid)
     assert unblock.end() == 1
     assert stage.say(CLAIM) == 2
 
 
-def test_batches_that_end_heads_of_the_same_groups_in_opposite_orders(stage: Stage) -> None:
-    """Each batch waits for the other's rows at most once, in one order: no deadlock."""
+def test_acks_of_group_heads_in_opposite_orders_do_not_deadlock(stage):
     stage.say(*(f"enqueue('q', group_key => '{key}')" for key in "abcdabcd"))
     all_next = "string_agg(job_id::text, ' ' order by job_id) from claim('q', 'w', 9)"
     assert stage.say(all_next) == "1 2 3 4"
@@ -259,39 +238,39 @@ def test_batches_that_end_heads_of_the_same_groups_in_opposite_orders(stage: Sta
     assert stage.say(all_next) == "5 6 7 8"
 
 
-@pytest.mark.parametrize("run", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
-def test_a_job_that_somebody_holds_does_not_stop_claims(stage: Stage, run: str) -> None:
-    """Not even if it is the first of as many as are asked for."""
+@pytest.mark.parametrize("claim", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
+def test_claim_skips_locked_grouped_jobs(stage, claim):
+    """The claim scans further when all of its first candidates are locked."""
     stage.say(*(f"enqueue('q', group_key => '{key}')" for key in "abc"), "enqueue('q')")
-    with stage.session().transaction() as held:
-        held.connection.execute("select suspend(1), suspend(2)")
-        assert stage.say(run) == 3
-        assert stage.say(run) == 4
-        assert stage.say(run) is None
+    with stage.session().transaction() as transaction:
+        transaction.connection.execute("select suspend(1), suspend(2)")
+        assert stage.say(claim) == 3
+        assert stage.say(claim) == 4
+        assert stage.say(claim) is None
 
 
-@pytest.mark.parametrize("run", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
-def test_nor_does_one_without_a_group(stage: Stage, run: str) -> None:
+@pytest.mark.parametrize("claim", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
+def test_claim_skips_a_locked_ungrouped_job(stage, claim):
     stage.say("enqueue('q')", "enqueue('q')", ENQUEUE)
-    with stage.session().transaction() as held:
-        held.connection.execute("select suspend(1)")
-        assert [stage.say(run) for _ in range(3)] == [2, 3, None]
+    with stage.session().transaction() as transaction:
+        transaction.connection.execute("select suspend(1)")
+        assert [stage.say(claim) for _ in range(3)] == [2, 3, None]
 
 
-def test_a_claim_from_a_queue_with_a_limit_waits_for_nobody(stage: Stage) -> None:
-    """Who is just ending a job counts until then, also if its lease ran out."""
+def test_limited_claim_does_not_wait_for_an_open_ack(stage):
+    """The job counts towards max_running until the ack commits, even if its lease expires."""
     given = ["alter_queue('q', max_running => 1)", "enqueue('q')", "enqueue('q')", CLAIM]
     then = {late(CLAIM): 2}
     stage.race(Race(given, ACK, late(CLAIM), None, [(2, "running", 1, 1)], then=then))
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_two_claims_from_a_queue_with_a_limit(stage: Stage, commits: bool) -> None:
-    """The place that the first may get is not given away."""
+def test_two_claims_from_a_queue_with_a_limit(stage, commits):
+    """An uncommitted claim counts towards max_running."""
     given = ["alter_queue('q', max_running => 1)", "enqueue('q')", "enqueue('q')"]
     then = {CLAIM: None if commits else 1}
-    ends = [RUNNING, (2, "ready", 0, 0)]
-    stage.race(Race(given, CLAIM, CLAIM, None, ends, commits=commits, then=then))
+    final_jobs = [RUNNING, (2, "ready", 0, 0)]
+    stage.race(Race(given, CLAIM, CLAIM, None, final_jobs, commits=commits, then=then))
 
 
 @pytest.mark.parametrize(
@@ -301,43 +280,41 @@ def test_two_claims_from_a_queue_with_a_limit(stage: Stage, commits: bool) -> No
         ([*behind, "reprioritize(2, 5)"], None),
         ([*two, "count(*) from claim_group('q', 'w', 9)", "release(1, 1)", "release(2, 1)"], 1),
     ],
-    ids=["new", "moved", "given back"],
+    ids=["new", "reprioritized", "released"],
 )
-def test_a_claim_does_not_wait_for_whom_it_would_put_aside(
-    stage: Stage, given: list[str], runs: int | None
-) -> None:
+def test_claim_does_not_wait_to_park_a_locked_job(stage, given, runs):
     stage.say(*given)
-    with stage.session().transaction() as held:
-        say(held.connection, SUSPEND)
+    with stage.session().transaction() as transaction:
+        run_step(transaction.connection, SUSPEND)
         assert stage.say(NEXT) == runs
     assert stage.say("state from jobs where job_id = 2") == "suspended"
 
 
-def test_a_claim_does_not_wait_for_who_unblocks_the_group(stage: Stage) -> None:
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, BURY)
-    with stage.session().transaction() as held:
-        say(held.connection, UNBLOCK)
+def test_claim_does_not_wait_for_unblock_group(stage):
+    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
+    with stage.session().transaction() as transaction:
+        run_step(transaction.connection, UNBLOCK)
         assert stage.say(NEXT) is None
     assert stage.say(CLAIM) == 2
 
 
-def test_a_long_line_behind_a_job_that_somebody_ends_hides_nobody(stage: Stage) -> None:
-    """It is put aside though its end cannot be awaited, and goes on within a second or so."""
+def test_long_backlog_behind_an_open_ack_hides_no_other_job(stage):
+    """The claim parks the backlog without locking the head, and a later sweep unparks it."""
     keys = "group_keys => array_fill('g'::text, '{8000}')"
-    line = f"count(*) from enqueue_many('q', array_fill('1'::jsonb, '{{8000}}'), {keys})"
-    stage.say(line, "enqueue('q')", CLAIM)
+    backlog = f"count(*) from enqueue_many('q', array_fill('1'::jsonb, '{{8000}}'), {keys})"
+    stage.say(backlog, "enqueue('q')", CLAIM)
     ending = stage.session()
     with ending.transaction():
-        assert say(ending, ACK) == "acked"
+        assert run_step(ending, ACK) == "acked"
         assert stage.say(CLAIM) == 8001
     stage.say("sweep()")
     assert stage.say(CLAIM) == 2
 
 
-def test_many_groups_whose_jobs_somebody_ends_hide_nobody(stage: Stage) -> None:
-    """Nor do they hide the long line of another group, which hides others."""
+def test_many_groups_with_open_acks_hide_no_other_job(stage):
+    """Claims get past these groups and past the long backlog of another group."""
 
-    def enqueue(count: int, keys: str) -> str:
+    def enqueue(count, keys):
         payloads = f"array_fill('1'::jsonb, '{{{count}}}')"
         return f"count(*) from enqueue_many('q', {payloads}, group_keys => {keys}::text[])"
 
@@ -352,59 +329,24 @@ def test_many_groups_whose_jobs_somebody_ends_hide_nobody(stage: Stage) -> None:
     )
     ending = stage.session()
     with ending.transaction():
-        them = "array(select generate_series(1, 300)), array_fill(1::bigint, '{300}')"
-        assert say(ending, f"count(*) from ack_many({them}) where outcome = 'acked'") == 300
+        leases = "array(select generate_series(1, 300)), array_fill(1::bigint, '{300}')"
+        assert run_step(ending, f"count(*) from ack_many({leases}) where outcome = 'acked'") == 300
         wait_until(lambda: stage.say(CLAIM) == 7202, 5)
 
 
-def test_thousands_that_run_hide_nobody(stage: Stage) -> None:
-    """A producer that stays open keeps them in front of claims."""
+def test_thousands_of_running_jobs_hide_no_ready_job(stage):
+    """An open producer holds the watermark back, so claims must scan the running jobs."""
     producer = stage.session()
     with producer.transaction():
-        assert say(producer, "job_id from enqueue('q')") == 1
+        assert run_step(producer, "job_id from enqueue('q')") == 1
         free = "count(*) from enqueue_many('q', array_fill('1'::jsonb, '{5100}'))"
         stage.say(ENQUEUE, free, "count(*) from claim('q', 'w', 5100)")
         assert stage.say(CLAIM) == 5102
 
 
-def test_an_old_snapshot_claims_nothing(stage: Stage) -> None:
-    """It does not show who has a place by now; producers may use any."""
+def test_grouped_claim_requires_read_committed(stage):
+    """An old snapshot does not show the current slot holders. Producers may use any level."""
     old = stage.session(isolation="repeatable read")
-    assert say(old, ENQUEUE) == 1
-    assert say(old, CLAIM) == "25001"
+    assert run_step(old, ENQUEUE) == 1
+    assert run_step(old, CLAIM) == "25001"
     assert stage.say(CLAIM) == 1
-
-
-# As the test clock, but who has set test.pause waits there once it has read the clock.
-PAUSING = """
-create or replace function pgq_sql._now() returns timestamptz language plpgsql volatile as $$
-declare
-  clock constant timestamptz := clock_timestamp();
-  stack text;
-begin
-  get diagnostics stack = pg_context;
-  if stack ~ current_setting('test.pause', true) then
-    perform pg_advisory_xact_lock(1);
-  end if;
-  return clock;
-end
-$$
-"""
-
-
-def test_a_claim_judges_a_group_by_a_clock_that_was_read_under_its_lock(stage: Stage) -> None:
-    """The first is resumed after the claim began: the second does not overtake it for that."""
-    stage.say(*two, "suspend(1)")
-    holder, claimer, other = stage.session(), stage.session(), stage.session()
-    other.execute("set statement_timeout = '5s'")
-    stage.conn.execute(PAUSING)
-    try:
-        with holder.transaction():
-            holder.execute("select pg_advisory_xact_lock(1)")
-            claimer.execute("set test.pause = '_claim_grouped[^\\n]*initialization'")
-            claim = Call(claimer, f"select {CLAIM}")
-            wait_for_lock(stage.conn, claimer.info.backend_pid)
-            assert say(other, "resume(1)") == "resumed"
-    finally:
-        stage.conn.execute(CLOCK.read_bytes())
-    assert claim.end() == 1

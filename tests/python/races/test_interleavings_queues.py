@@ -1,18 +1,10 @@
-"""Queues are changed, paused and dropped while others use them."""
-
-from __future__ import annotations
+"""Races between calls that use a queue and calls that alter, pause or drop it."""
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import pytest
 
-from harness.races.interleaving import Place, Race, Stage, say, staged
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
+from harness.races.interleaving import Race, run_step
 
 CLAIM = "job_id from claim('q', 'w')"
 LEASE = "extract(epoch from lease_until - observed_at)::int from claim('q', 'w')"
@@ -29,20 +21,9 @@ DROPPED = "count from sweep() where task = 'dropped'"
 READY = [(1, "ready", 0, 0)]
 RUNNING = [(1, "running", 1, 1)]
 DEAD = [(1, "dead", 0, 0)]
-NONE: list[Place] = []
+NONE = []
 waiting = [ENQUEUE]
 claimed = [ENQUEUE, CLAIM]
-
-
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
-
-
-@pytest.fixture
-def stage(opened: Stage) -> Stage:
-    return opened.fresh("create_queue('q')")
 
 
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
@@ -58,7 +39,7 @@ def stage(opened: Stage) -> Stage:
         Race([], ENQUEUE, ALTER, True, RUNNING, then={LEASE: 30}),
         Race(claimed, ALTER, "ack(1, 1)", "acked", NONE),
         Race(claimed, "ack(1, 1)", ALTER, True, NONE),
-        # Who began before the pause was there still takes jobs.
+        # A pause affects claims only after it commits.
         Race(waiting, PAUSE, CLAIM, 1, RUNNING),
         Race(waiting, PAUSE, CLAIM, 1, RUNNING, commits=False),
         Race(waiting, CLAIM, PAUSE, True, RUNNING),
@@ -69,9 +50,7 @@ def stage(opened: Stage) -> Stage:
     ],
     ids=str,
 )
-def test_users_do_not_wait_for_who_changes_a_queue(
-    stage: Stage, race: Race, isolation: str
-) -> None:
+def test_job_calls_and_queue_changes_do_not_block_each_other(stage, race, isolation):
     stage.race(replace(race, isolation=isolation))
 
 
@@ -80,7 +59,7 @@ PAUSED = "paused from queues"
 
 
 @pytest.mark.parametrize(
-    ("one", "commits", "other", "hears", "settings", "paused"),
+    ("one", "commits", "other", "expected", "settings", "paused"),
     [
         (ALTER, True, OTHER, True, [9, 50], False),
         (ALTER, False, OTHER, True, [9, 30], False),
@@ -104,17 +83,9 @@ PAUSED = "paused from queues"
         ("create_queue('r')", True, "create_queue('r')", False, [5, 30], False),
     ],
 )
-def test_changes_come_one_after_the_other(
-    stage: Stage,
-    one: str,
-    commits: bool,
-    other: str,
-    hears: object,
-    settings: object,
-    paused: object,
-) -> None:
+def test_queue_changes_are_serialized(stage, one, commits, other, expected, settings, paused):
     after = {SETTINGS: settings, PAUSED: paused}
-    stage.race(Race([], one, other, hears, NONE, commits=commits, waits=True, then=after))
+    stage.race(Race([], one, other, expected, NONE, commits=commits, waits=True, then=after))
 
 
 @pytest.mark.parametrize(
@@ -122,12 +93,12 @@ def test_changes_come_one_after_the_other(
     [(ALTER, OTHER), (ALTER, PAUSE), (PAUSE, ALTER), (DROP, ALTER)],
 )
 @pytest.mark.parametrize("commits", [True, False])
-def test_no_change_is_made_to_what_an_old_snapshot_shows(
-    stage: Stage, one: str, other: str, commits: bool
-) -> None:
-    hears = "40001" if commits else True
+def test_queue_change_from_a_stale_snapshot_fails(stage, one, other, commits):
+    expected = "40001" if commits else True
     stage.race(
-        Race([], one, other, hears, NONE, commits=commits, waits=True, isolation="repeatable read")
+        Race(
+            [], one, other, expected, NONE, commits=commits, waits=True, isolation="repeatable read"
+        )
     )
 
 
@@ -142,12 +113,10 @@ def test_no_change_is_made_to_what_an_old_snapshot_shows(
     ],
 )
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
-def test_an_old_snapshot_changes_no_links_and_grants(
-    stage: Stage, step: str, isolation: str
-) -> None:
-    """Letters could end nowhere, or in a circle; what others have revoked would come back."""
+def test_dead_letter_and_grant_changes_require_read_committed(stage, step, isolation):
+    """An old snapshot could miss a dropped dead-letter queue, a cycle or a revoked grant."""
     stage.say("create_queue('r')")
-    assert say(stage.session(isolation=isolation), step) == "25001"
+    assert run_step(stage.session(isolation=isolation), step) == "25001"
 
 
 @pytest.mark.parametrize(
@@ -177,21 +146,21 @@ def test_an_old_snapshot_changes_no_links_and_grants(
     ],
     ids=str,
 )
-def test_a_dropped_queue_leaves_no_job_behind(stage: Stage, race: Race) -> None:
+def test_a_dropped_queue_leaves_no_job_behind(stage, race):
     stage.race(race)
 
 
-def test_a_redriven_job_of_a_queue_that_is_dropped_meanwhile_is_dead_again(stage: Stage) -> None:
+def test_job_redriven_during_a_drop_is_dead_lettered_again(stage):
     given = [*claimed, "dead_letter(1, 1)"]
-    ends = [(1, "dead", 0, 1)]
-    stage.race(Race(given, "redrive(array[1])", DROP, 0, ends, then={DROPPED: 1}))
+    final_jobs = [(1, "dead", 0, 1)]
+    stage.race(Race(given, "redrive(array[1])", DROP, 0, final_jobs, then={DROPPED: 1}))
     assert stage.say("discard_dead(queue => 'q')") == 1
 
 
-def test_a_late_job_of_a_dropped_queue_does_not_reach_its_namesake(stage: Stage) -> None:
+def test_late_job_of_a_dropped_queue_does_not_enter_the_recreated_queue(stage):
     producer = stage.session()
     with producer.transaction():
-        assert say(producer, "job_id from enqueue('q', priority => 7)") == 1
+        assert run_step(producer, "job_id from enqueue('q', priority => 7)") == 1
         assert stage.say(DROP, CREATE) is True
         assert stage.say(ENQUEUE) == 2
     assert stage.say("array_agg(job_id) from claim('q', 'w', 9)") == [2]
@@ -199,19 +168,19 @@ def test_a_late_job_of_a_dropped_queue_does_not_reach_its_namesake(stage: Stage)
     assert stage.places() == [(1, "dead", 0, 0), (2, "running", 1, 1)]
 
 
-def test_a_snapshot_from_before_the_drop_still_enqueues(stage: Stage) -> None:
+def test_a_snapshot_from_before_the_drop_still_enqueues(stage):
     producer = stage.session(isolation="repeatable read")
     with producer.transaction():
-        assert say(producer, "count(*) from queues") == 1
+        assert run_step(producer, "count(*) from queues") == 1
         assert stage.say(DROP) == 0
-        assert say(producer, ENQUEUE) == 1
+        assert run_step(producer, ENQUEUE) == 1
     assert stage.say(DROPPED) == 1
     assert stage.places() == DEAD
 
 
-def test_a_sweep_leaves_a_late_job_of_a_dropped_queue_to_who_holds_it(stage: Stage) -> None:
+def test_sweep_skips_a_locked_job_of_a_dropped_queue(stage):
     producer = stage.session()
     with producer.transaction():
-        assert say(producer, ENQUEUE) == 1
+        assert run_step(producer, ENQUEUE) == 1
         assert stage.say(DROP) == 0
     stage.race(Race([], "cancel(1)", DROPPED, 0, DEAD, commits=False, then={DROPPED: 1}))

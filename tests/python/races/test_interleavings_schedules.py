@@ -1,21 +1,13 @@
-"""Whoever makes the job of a tick meets others that do, and those that change the schedule.
+"""Races between sessions that fire a schedule and sessions that change it.
 
-The tick is an hour away; the sessions that fire have a clock that is two hours ahead.
+The next tick is one hour away. Sessions that fire it have a clock that is two hours ahead.
 """
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING
 
 import pytest
 
-from harness.races.interleaving import Place, Race, Stage, late, say, staged
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
+from harness.races.interleaving import Race, late, run_step
 
 FIRE = late("count from sweep() where task = 'fired'")
 CLAIM = late("job_id from claim('q', 'w')")
@@ -27,21 +19,15 @@ PAUSE = "pause_schedule('s')"
 REMOVE = "unschedule('s')"
 
 READY = [(1, "ready", 0, 0)]
-TAKEN = [(1, "running", 1, 1)]
-AGAIN = [(2, "ready", 0, 0)]
-"""The number that a rollback took is not used again."""
-NONE: list[Place] = []
-
-
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
+RUNNING = [(1, "running", 1, 1)]
+REFIRED = [(2, "ready", 0, 0)]
+"""The rolled-back job used id 1."""
+NONE = []
 
 
 @pytest.fixture
-def stage(opened: Stage) -> Stage:
-    stage = opened.fresh("create_queue('q', visibility_timeout => '5 h')", SAME)
+def stage(stage):
+    stage.say("alter_queue('q', visibility_timeout => '5 h')", SAME)
     stage.conn.execute(
         "update pgq_sql.schedule"
         " set tick_at = now() + interval '1 h', due_at = now() + interval '1 h'"
@@ -49,43 +35,39 @@ def stage(opened: Stage) -> Stage:
     return stage
 
 
-makers = pytest.mark.parametrize(
-    ("one", "ends"), [(FIRE, READY), (CLAIM, TAKEN)], ids=["sweep", "claim"]
+first_callers = pytest.mark.parametrize(
+    ("one", "final_jobs"), [(FIRE, READY), (CLAIM, RUNNING)], ids=["sweep", "claim"]
 )
-others = pytest.mark.parametrize(
+second_callers = pytest.mark.parametrize(
     ("other", "nothing"), [(FIRE, 0), (CLAIM, None)], ids=["sweep", "claim"]
 )
 
 
-@makers
-@others
-def test_a_tick_has_one_job_and_nobody_waits(
-    stage: Stage, one: str, ends: list[Place], other: str, nothing: object
-) -> None:
-    stage.race(Race([], one, other, nothing, ends, then={FIRE: 0}))
+@first_callers
+@second_callers
+def test_tick_fires_once_without_blocking(stage, one, final_jobs, other, nothing):
+    stage.race(Race([], one, other, nothing, final_jobs, then={FIRE: 0}))
 
 
-@makers
-@others
-def test_what_is_rolled_back_the_next_one_does(
-    stage: Stage, one: str, ends: list[Place], other: str, nothing: object
-) -> None:
-    stage.race(Race([], one, other, nothing, AGAIN, commits=False, then={FIRE: 1}))
+@first_callers
+@second_callers
+def test_rolled_back_tick_fires_again(stage, one, final_jobs, other, nothing):
+    stage.race(Race([], one, other, nothing, REFIRED, commits=False, then={FIRE: 1}))
     assert stage.say(FIRE) == 0
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_producer_with_the_same_key_holds_up_no_claim(stage: Stage, commits: bool) -> None:
-    """Such a job waits for it; the tick waits for a later look."""
+def test_producer_of_the_same_dedup_key_does_not_block_a_claim(stage, commits):
+    """Firing would wait for the producer, so the claim postpones the tick."""
     stage.conn.execute("update pgq_sql.schedule set dedup_key = 'k'")
     stage.say("enqueue('q')")
     holder = "enqueue('q', dedup_key => 'k')"
-    made = [(2 if commits else 3, "ready", 0, 0)]
+    fired = [(2 if commits else 3, "ready", 0, 0)]
     after = {"last_error is null from schedule": True, FIRE: int(not commits)}
-    stage.race(Race([], holder, CLAIM, 1, [*TAKEN, *made], commits=commits, then=after))
+    stage.race(Race([], holder, CLAIM, 1, [*RUNNING, *fired], commits=commits, then=after))
 
 
-def test_claims_with_an_old_snapshot_leave_it_to_others(stage: Stage) -> None:
+def test_claim_in_repeatable_read_does_not_fire_schedules(stage):
     old = "repeatable read"
     stage.race(Race([], "1", CLAIM, None, READY, then={FIRE: 1}, isolation=old))
 
@@ -94,10 +76,8 @@ def test_claims_with_an_old_snapshot_leave_it_to_others(stage: Stage) -> None:
     ("step", "fired"), [(SAME, 1), (PAYLOAD, 1), (TIMES, 0), (PAUSE, 0), (REMOVE, 0)]
 )
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_schedule_is_changed_before_its_tick(
-    stage: Stage, step: str, fired: int, commits: bool
-) -> None:
-    """Who fires does not wait for the change, but comes again; one that is none holds up nobody."""
+def test_a_schedule_is_changed_before_its_tick(stage, step, fired, commits):
+    """A sweep skips a schedule that is being changed. An identical definition takes no lock."""
     if step == SAME:
         stage.race(Race([], step, FIRE, 1, READY, commits=commits, then={FIRE: 0}))
         return
@@ -109,48 +89,47 @@ def test_a_schedule_is_changed_before_its_tick(
 
 
 @pytest.mark.parametrize(
-    ("step", "answer"), [(PAYLOAD, True), (TIMES, True), (PAUSE, True), (REMOVE, True)]
+    ("step", "result"), [(PAYLOAD, True), (TIMES, True), (PAUSE, True), (REMOVE, True)]
 )
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_schedule_is_changed_while_its_tick_is_dealt_with(
-    stage: Stage, step: str, answer: object, commits: bool
-) -> None:
-    """The change waits, and brings the tick neither again nor into oblivion."""
+def test_schedule_is_changed_while_it_fires(stage, step, result, commits):
+    """The change waits for the sweep and neither repeats nor loses the tick."""
     after = 1 if step == PAYLOAD and not commits else 0
-    ends = READY if commits else AGAIN if after else NONE
-    stage.race(Race([], FIRE, step, answer, ends, commits=commits, waits=True, then={FIRE: after}))
+    final_jobs = READY if commits else REFIRED if after else NONE
+    stage.race(
+        Race([], FIRE, step, result, final_jobs, commits=commits, waits=True, then={FIRE: after})
+    )
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_two_resume_a_schedule(stage: Stage, commits: bool) -> None:
-    """Only one has ended the pause."""
+def test_only_one_concurrent_resume_returns_true(stage, commits):
     resume = "resume_schedule('s')"
     stage.race(Race([PAUSE], resume, resume, not commits, NONE, commits=commits, waits=True))
 
 
-def test_the_same_again_does_not_wait_for_a_tick(stage: Stage) -> None:
+def test_unchanged_definition_does_not_wait_for_a_tick(stage):
     stage.race(Race([], FIRE, SAME, False, READY))
 
 
 @pytest.mark.parametrize("commits", [True, False])
-def test_two_make_the_same_schedule(stage: Stage, commits: bool) -> None:
-    """As the workers of a deployment do when they start."""
+def test_two_sessions_create_the_same_schedule(stage, commits):
+    """The workers of a deployment do this when they start together."""
     new = "schedule('new', 'q', every => '10000 days')"
     stage.race(Race([], new, new, True, NONE, commits=commits, waits=True))
     assert stage.say("count(*) from schedule where name = 'new'") == 1
 
 
-def test_many_at_once_share_out_what_was_missed(stage: Stage) -> None:
-    """Sweeps and claims, each in steps of a few: each of 600 ticks has one job, and in order."""
+def test_concurrent_sessions_fire_each_missed_tick_once(stage):
+    """Sweeps and claims fire 600 ticks in small batches, in order within each schedule."""
     stage.say(REMOVE)
     stage.say(*(f"schedule('{name}', 'q', every => '1 min', misfire => 'all')" for name in "abcde"))
     sessions = [stage.session(FIRE) for _ in range(6)]
 
-    def work(number: int) -> None:
+    def work(number):
         step = "count(*) from sweep(7)" if number % 2 else "count(*) from claim('q', 'w')"
-        late_ones = "exists (select from schedule where tick_at < _now() - interval '1 min')"
-        while say(sessions[number], late_ones):
-            say(sessions[number], step)
+        overdue = "exists (select from schedule where tick_at < _now() - interval '1 min')"
+        while run_step(sessions[number], overdue):
+            run_step(sessions[number], step)
 
     with ThreadPoolExecutor(len(sessions)) as threads:
         list(threads.map(work, range(len(sessions))))
@@ -158,5 +137,5 @@ def test_many_at_once_share_out_what_was_missed(stage: Stage) -> None:
     ticks = [(str(name), str(tick)) for name, tick in stage.conn.execute(jobs.encode())]
     assert len(set(ticks)) == len(ticks) >= 5 * 119
     for name in "abcde":
-        own = [tick for of, tick in ticks if of == name]
+        own = [tick for schedule, tick in ticks if schedule == name]
         assert own == sorted(own)

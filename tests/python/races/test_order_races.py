@@ -1,8 +1,4 @@
-"""Races of jobs that wait for others, each played by hand: test_order found them by chance."""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+"""Deterministic races on groups, limits and dependencies, most of them inside one function call."""
 
 import pytest
 
@@ -19,45 +15,41 @@ from support.injection import (
 )
 from support.servers import wait_until
 from support.sql import scalar
-from support.watermarks import move_the_mark
-
-if TYPE_CHECKING:
-    from support.fixtures import Connect
-    from support.servers import Connection
+from support.watermarks import advance_watermark
 
 ENQUEUE = "select job_id from pgq_sql.enqueue('q', group_key => 'g')"
-FREE = "select job_id from pgq_sql.enqueue('q')"
+ENQUEUE_UNGROUPED = "select job_id from pgq_sql.enqueue('q')"
 CLAIM = "select job_id from pgq_sql.claim('q', 'w')"
 PASSED = """
 select exists (
   select from pgq_sql.mark m join pgq_sql.job j using (lane_id)
   where j.id = %s and m.head > j.run_at)
 """
-"""Whether claims begin behind a job."""
+"""Returns whether the watermark has passed a job."""
 ACK = "select pgq_sql.ack(%s, 1)"
 
 
 @pytest.fixture
-def queue(conn: Connection) -> Connection:
+def queue(conn):
     conn.execute("select pgq_sql.create_queue('q')")
     return conn
 
 
-def two_in_line(conn: Connection) -> tuple[object, object]:
-    """One job of the group runs, another one waits for it."""
+def running_and_parked(conn):
+    """Returns a running job and a job parked behind it in the same group."""
     first, second = scalar(conn, ENQUEUE), scalar(conn, ENQUEUE)
     assert (scalar(conn, CLAIM), scalar(conn, CLAIM)) == (first, None)
     assert scalar(conn, "select state from pgq_sql.jobs where job_id = %s", second) == "waiting"
     return first, second
 
 
-def test_who_is_let_go_during_a_claim_is_not_overtaken(queue: Connection, connect: Connect) -> None:
-    """The claim has read its clock before, so that it does not take him itself."""
+def test_job_unparked_during_a_claim_is_not_overtaken(queue, connect):
+    """The claim read its clock before the unpark, so it does not see that job as due."""
     inject(queue, insert_at("grouped claim update", BLOCK))
-    first, second = two_in_line(queue)
+    first, second = running_and_parked(queue)
     wait_until(lambda: scalar(queue, CLAIM) is None and scalar(queue, PASSED, first), 5)
     scalar(queue, ENQUEUE)
-    # Housekeeping may lock the first one until the claim ends.
+    # Maintenance could lock the first job until the claim ends, which would block the ack.
     inject(queue, redefine("_maintain_queue", "return;"))
     with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, ACK, first) == "acked"
@@ -65,11 +57,9 @@ def test_who_is_let_go_during_a_claim_is_not_overtaken(queue: Connection, connec
     assert scalar(queue, CLAIM) in (None, second)
 
 
-@pytest.mark.parametrize("locks", [True, False], ids=["as it is", "without the groups' locks"])
-def test_an_older_job_comes_while_a_claim_is_open(
-    queue: Connection, connect: Connect, locks: bool
-) -> None:
-    """It is first in the line now, but the place may be gone."""
+@pytest.mark.parametrize("locks", [True, False], ids=["unchanged", "without group locks"])
+def test_older_job_commits_while_a_claim_is_open(queue, connect, locks):
+    """The older job is now first in its group, but the open claim has taken the slot."""
     if not locks:
         inject(queue, redefine("_group_lock_key", "return ORIGINAL # pg_backend_pid();"))
     producer, claimer = connect(autocommit=False), connect(autocommit=False)
@@ -80,38 +70,43 @@ def test_an_older_job_comes_while_a_claim_is_open(
     assert scalar(queue, CLAIM) == (None if locks else older)
 
 
-AFTER_ITS_LOOK = wrap("_scan_candidates", after=BLOCK)
+def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
+    """The claim evaluates a group with a clock value read under the group's lock."""
+    inject(queue, wrap("_scan_candidates", before=BLOCK), redefine("_maintain_queue", "return;"))
+    first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
+    scalar(queue, "select pgq_sql.suspend(%s)", first)
+    with blocked_call(queue, connect(), CLAIM) as claim:
+        assert scalar(queue, "select pgq_sql.resume(%s)", first) == "resumed"
+    assert claim.end() == first
 
 
-@pytest.mark.parametrize("reads", [True, False], ids=["as it is", "without another look"])
-def test_a_run_begins_when_its_claim_has_the_locks(
-    queue: Connection, connect: Connect, reads: bool
-) -> None:
-    """Not when it was called: its start would count for rate_limit too short a time."""
+BLOCK_AFTER_SCAN = wrap("_scan_candidates", after=BLOCK)
+
+
+@pytest.mark.parametrize("reads", [True, False], ids=["unchanged", "with a stale clock"])
+def test_lease_starts_after_the_claim_has_its_locks(queue, connect, reads):
+    """With an earlier start, the job would leave the rate_limit window too soon."""
     if not reads:
         inject(queue, replace_at("grouped claim clock", ""))
-    inject(queue, AFTER_ITS_LOOK)
+    inject(queue, BLOCK_AFTER_SCAN)
     queue.execute("select pgq_sql.alter_queue('q', rate_limit => 1)")
     scalar(queue, ENQUEUE)
     with blocked_call(queue, connect(), "select observed_at from pgq_sql.claim('q', 'w')") as claim:
         locked_at = scalar(queue, "select clock_timestamp()")
-    assert (claim.end() > locked_at) is reads  # type: ignore[operator]
+    assert (claim.end() > locked_at) is reads
 
 
-def test_a_job_that_another_claim_takes_first(queue: Connection, connect: Connect) -> None:
-    """It was free when the claim looked for jobs, and is no longer when it takes them."""
-    inject(queue, AFTER_ITS_LOOK)
-    first, second = scalar(queue, FREE), scalar(queue, FREE)
+def test_claim_skips_a_candidate_that_was_claimed_after_the_scan(queue, connect):
+    inject(queue, BLOCK_AFTER_SCAN)
+    first, second = scalar(queue, ENQUEUE_UNGROUPED), scalar(queue, ENQUEUE_UNGROUPED)
     scalar(queue, ENQUEUE)
     with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, CLAIM) == first
     assert claim.end() == second
 
 
-def test_a_job_that_changes_its_group_while_a_claim_judges_it(
-    queue: Connection, connect: Connect
-) -> None:
-    """It is not taken for the group in which it was found: the new one may be busy."""
+def test_claim_skips_a_candidate_that_changed_its_group(queue, connect):
+    """The claim evaluated the old group, and the new group may have no free slot."""
     keyed = "select outcome from pgq_sql.enqueue('q', group_key => %s, dedup_key => 'k'"
     first = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == first
@@ -124,9 +119,9 @@ def test_a_job_that_changes_its_group_while_a_claim_judges_it(
     assert scalar(queue, CLAIM) == 2
 
 
-def test_a_job_that_begins_again_counts_once(queue: Connection, connect: Connect) -> None:
-    """It is given back, and claimed by a claim that has it among those that run."""
-    inject(queue, AFTER_ITS_LOOK)
+def test_reclaimed_job_counts_once_towards_max_running(queue, connect):
+    """The claim counts the job as running, then claims it after a concurrent release."""
+    inject(queue, BLOCK_AFTER_SCAN)
     queue.execute("select pgq_sql.alter_queue('q', max_running => 3, group_limit => 2)")
     first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == first
@@ -134,15 +129,15 @@ def test_a_job_that_begins_again_counts_once(queue: Connection, connect: Connect
     with blocked_call(queue, connect(), both) as claim:
         assert scalar(queue, "select pgq_sql.release(%s, 1)", first) == "released"
     assert claim.end() == 2
-    third = scalar(queue, FREE)
+    third = scalar(queue, ENQUEUE_UNGROUPED)
     assert scalar(queue, CLAIM) == third
 
 
-def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect: Connect) -> None:
-    """The sweep has found it, above the mark, and does not take it from who has it."""
+def test_sweep_keeps_a_lease_renewed_after_its_snapshot(queue, connect):
+    """The sweep finds an expired lease past the head and must check it again under the lock."""
     queue.execute(CLOCK.read_bytes())
     inject(queue, wrap("_expired_leases_past_head", before=BLOCK))
-    first, second = scalar(queue, FREE), scalar(queue, FREE)
+    first, second = scalar(queue, ENQUEUE_UNGROUPED), scalar(queue, ENQUEUE_UNGROUPED)
     holder, sweeper = connect(autocommit=False), connect()
     holder.execute("select pgq_sql.suspend(%s)", [first])
     assert scalar(queue, CLAIM) == second
@@ -154,24 +149,23 @@ def test_a_lease_that_is_renewed_while_a_sweep_looks(queue: Connection, connect:
     assert sweep.end() == 0
 
 
-def test_marks_move_on_while_a_sweep_brings_a_job_back(queue: Connection, connect: Connect) -> None:
-    """It comes back where the sweep has announced it, not where its clock was before."""
+def test_watermark_does_not_pass_a_job_that_a_sweep_recovers(queue, connect):
+    """The job's new run_at must be read after the sweep registers as a producer."""
     inject(queue, NO_SWEEP, wrap("_register_producer", before=BLOCK))
-    job = scalar(queue, FREE)
+    job = scalar(queue, ENQUEUE_UNGROUPED)
     assert scalar(queue, "select job_id from pgq_sql.claim('q', 'w', 1, '1 ms')") == job
-    sweeper, slot = connect(autocommit=False), "select pgq_sql._time_bucket(pgq_sql._now())"
+    sweeper, bucket = connect(autocommit=False), "select pgq_sql._time_bucket(pgq_sql._now())"
     recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
     with blocked_call(queue, sweeper, recovered) as sweep:
-        began = scalar(queue, slot)
-        wait_until(lambda: scalar(queue, slot) != began)
+        began = scalar(queue, bucket)
+        wait_until(lambda: scalar(queue, bucket) != began)
     assert sweep.end() == 1
-    move_the_mark(queue)
+    advance_watermark(queue)
     sweeper.commit()
     assert scalar(queue, CLAIM) == job
 
 
-def test_to_depend_on_a_job_that_ends_meanwhile(queue: Connection, connect: Connect) -> None:
-    """It was seen alive, and is gone before it is linked."""
+def test_dependency_finishes_between_validation_and_linking(queue, connect):
     inject(queue, wrap("_require_live_jobs", after=BLOCK))
     first = scalar(queue, ENQUEUE)
     depend = "select job_id from pgq_sql.enqueue('q', depends_on => array[%s::bigint])"
@@ -192,19 +186,17 @@ def test_to_depend_on_a_job_that_ends_meanwhile(queue: Connection, connect: Conn
     ],
     ids=["suspend", "reprioritize", "depend", "add a child"],
 )
-def test_whose_turn_comes_while_another_transaction_holds_it(
-    queue: Connection, connect: Connect, step: str, ending: str
-) -> None:
-    """Claims find it later on, without sweep."""
+def test_job_is_locked_when_its_group_slot_becomes_free(queue, connect, step, ending):
+    """A later claim unparks the job without an explicit sweep."""
     queue.execute("select pgq_sql.create_queue('other')")
-    first, second = two_in_line(queue)
+    first, second = running_and_parked(queue)
     other = connect(autocommit=False)
     other.execute(step.encode(), [second])
     other.execute("set constraints all immediate")
     assert scalar(queue, ACK, first) == "acked"
     other.execute(ending.encode())
 
-    def found() -> bool:
+    def found():
         child = scalar(queue, "select job_id from pgq_sql.claim('other', 'w')")
         if child is not None:
             scalar(queue, ACK, child)
@@ -213,10 +205,8 @@ def test_whose_turn_comes_while_another_transaction_holds_it(
     wait_until(found, 5)
 
 
-def test_a_holder_that_goes_on_to_wait_for_its_child_holds_no_place(
-    queue: Connection, connect: Connect
-) -> None:
-    """A claim has seen that it has the group's place, and lets nobody wait for it all the same."""
+def test_no_job_is_parked_behind_a_parent_that_gave_up_its_slot(queue, connect):
+    """The claim saw the parent as the slot holder before the ack parked it behind its child."""
     inject(queue, insert_at("flag slot holders", BLOCK))
     parent = scalar(queue, ENQUEUE)
     assert scalar(queue, CLAIM) == parent
@@ -227,13 +217,13 @@ def test_a_holder_that_goes_on_to_wait_for_its_child_holds_no_place(
     assert child in (claim.end(), scalar(queue, CLAIM))
 
 
-def test_a_late_job_has_no_place_in_its_group(queue: Connection, connect: Connect) -> None:
-    """A sweep fetches it. When it has expired, the next one does not wait for who holds it."""
+def test_requeued_late_job_holds_no_group_slot(queue, connect):
+    """After the late job expires, a lock on its row must not delay the next job."""
     queue.execute(CLOCK.read_bytes())
     later, holder, last = connect(), connect(autocommit=False), connect()
     later.execute("set test.ahead = '2 hours'")
     last.execute("set test.ahead = '4 hours'")
-    scalar(queue, FREE)
+    scalar(queue, ENQUEUE_UNGROUPED)
     long = "select job_id from pgq_sql.claim('q', 'w', 1, '9 hours')"
     assert scalar(queue, long) is not None
     assert scalar(later, CLAIM) is None
@@ -245,9 +235,9 @@ def test_a_late_job_has_no_place_in_its_group(queue: Connection, connect: Connec
     assert scalar(last, CLAIM) == next_one
 
 
-def test_claims_share_out_what_was_passed_over(queue: Connection, connect: Connect) -> None:
-    """Nobody waits for a sweep that is dealing with it."""
-    first, second = two_in_line(queue)
+def test_concurrent_sweeps_retry_a_deferred_unpark_once(queue, connect):
+    """The second sweep skips the passed_over row that the first has locked."""
+    first, second = running_and_parked(queue)
     holder, sweeper, other = connect(autocommit=False), connect(autocommit=False), connect()
     holder.execute("select pgq_sql.suspend(%s)", [second])
     assert scalar(queue, ACK, first) == "acked"

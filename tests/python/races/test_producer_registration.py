@@ -1,35 +1,27 @@
-"""Whoever gives a job a place in its lane is announced there until the transaction ends.
+"""A transaction that sets a job's run_at stays registered as a producer of the job's lane.
 
-Otherwise a mark could pass the job before it is committed: test_marks shows what comes of that.
+Otherwise a watermark could pass the uncommitted job, as test_watermarks.py shows.
 """
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
 
 import pytest
 
-from harness.races.interleaving import Stage, late, say, staged
+from harness.races.interleaving import late, run_step
 from support.servers import wait_until
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from support.servers import Server
-
-PLACED = """
+REGISTERED = """
 select j.id,
   exists (select from own l where l.key = _lane_lock_key(j.lane_id))
     and exists (
       select
       from own l
-      join generate_series(_time_bucket(_now() - interval '9 s'), _time_bucket(_now()), '100 ms') s (slot)
-        on l.key = _bucket_lock_key(j.lane_id, s.slot)) as announced
+      join generate_series(
+        _time_bucket(_now() - interval '9 s'), _time_bucket(_now()), '100 ms') s (bucket)
+        on l.key = _bucket_lock_key(j.lane_id, s.bucket)) as registered
 from job j
 where j.xmin::text::bigint >= %s and j.run_at < 'infinity' and j.lease_until is null
 order by j.id
 """
-OWN = """
+OWN_LOCKS = """
 with own as materialized (
   select (l.classid::bigint << 32) | l.objid::bigint as key
   from pg_locks l where l.locktype = 'advisory' and l.pid = pg_backend_pid()
@@ -39,19 +31,13 @@ with own as materialized (
 ENQUEUE = "enqueue('q')"
 GROUPED = "enqueue('q', group_key => 'g')"
 CLAIM = "job_id from claim('q', 'w')"
-BURY = "dead_letter(1, 1)"
+DEAD_LETTER = "dead_letter(1, 1)"
 LETTERS = ["create_queue('letters')", "alter_queue('q', dead_letter_queue => 'letters')"]
 CHILD = "enqueue('q', parent_id => 1)"
 
 
-@pytest.fixture(scope="module")
-def opened(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        yield stage
-
-
 @pytest.mark.parametrize(
-    ("given", "step", "placed"),
+    ("given", "step", "job_id"),
     [
         ([], ENQUEUE, 1),
         ([], "enqueue('q', delay => '0')", 1),
@@ -63,44 +49,39 @@ def opened(server: Server, template: str) -> Iterator[Stage]:
         ([ENQUEUE, CLAIM], "retry(1, 1)", 1),
         ([ENQUEUE, CLAIM], "release(1, 1)", 1),
         ([ENQUEUE, CLAIM], late("count(*) from sweep()"), 1),
-        ([ENQUEUE, CLAIM, BURY], "count(*) from redrive('{1}')", 1),
-        ([*LETTERS, ENQUEUE, CLAIM], BURY, 2),
-        ([*LETTERS, ENQUEUE, CLAIM, BURY], "count(*) from redrive_queue('letters')", 3),
-        # Whose turn comes.
+        ([ENQUEUE, CLAIM, DEAD_LETTER], "count(*) from redrive('{1}')", 1),
+        ([*LETTERS, ENQUEUE, CLAIM], DEAD_LETTER, 2),
+        ([*LETTERS, ENQUEUE, CLAIM, DEAD_LETTER], "count(*) from redrive_queue('letters')", 3),
+        # These calls unpark another job.
         ([GROUPED, GROUPED, CLAIM, CLAIM], "ack(1, 1)", 2),
         ([ENQUEUE, CHILD, CLAIM], "ack(2, 1)", 1),
     ],
 )
-def test_who_places_a_job_is_announced(
-    opened: Stage, given: list[str], step: str, placed: int
-) -> None:
-    stage = opened.fresh("create_queue('q')", *given)
+def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):
+    stage.say(*given)
     conn = stage.session(step)
     with conn.transaction():
         row = conn.execute("select txid_current() & 4294967295").fetchone()
-        assert row is not None
-        say(conn, step)
-        assert conn.execute((OWN + PLACED).encode(), row).fetchall() == [(placed, True)]
+        run_step(conn, step)
+        assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(job_id, True)]
 
 
-def test_a_parent_that_cannot_wait_for_its_child_is_announced(opened: Stage) -> None:
-    """Somebody is just ending the child, and so it goes on at once."""
-    stage = opened.fresh("create_queue('q')", ENQUEUE, CLAIM, CHILD)
+def test_ack_that_requeues_a_parent_registers_a_producer(stage):
+    """The child is locked, so the ack requeues the parent instead of parking it."""
+    stage.say(ENQUEUE, CLAIM, CHILD)
     other, conn = stage.session(), stage.session()
     with other.transaction(), conn.transaction():
         other.execute("select from job where id = 2 for update")
         row = conn.execute("select txid_current() & 4294967295").fetchone()
-        assert row is not None
-        assert say(conn, "ack(1, 1)") == "acked"
-        assert conn.execute((OWN + PLACED).encode(), row).fetchall() == [(1, True)]
+        assert run_step(conn, "ack(1, 1)") == "acked"
+        assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(1, True)]
 
 
-def test_a_slot_that_is_not_over_is_not_settled(opened: Stage) -> None:
-    """Whoever comes next may still stamp jobs in it, though nobody has yet."""
-    stage = opened.fresh("create_queue('q')")
+def test_producer_horizon_does_not_pass_the_current_time_bucket(stage):
+    """A new producer may still enqueue jobs in that bucket."""
     producer = stage.session()
     with producer.transaction():
-        say(producer, ENQUEUE)
+        run_step(producer, ENQUEUE)
         began = stage.say("_time_bucket(_now())")
         wait_until(lambda: stage.say("_time_bucket(_now())") != began)
         assert stage.say("_producer_horizon((1 << 16) + 32768, _now()) <= _now()")

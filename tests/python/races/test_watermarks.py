@@ -1,163 +1,111 @@
-"""Marks pass no job that a claim may still have to find: each race by hand, and with the fault.
+"""A watermark never passes a job that claims still have to find.
 
-A scenario answers whether the job in question was claimed in the end, with sweeps switched off.
-Each is run on the schema as it is, where it must be, and with a planted fault, where it must not
-be: so the scenario tests what it says.
+Each scenario returns whether its job was eventually claimed, with sweeps disabled. Running it
+again with an injected fault proves that it exercises the safeguard.
 """
-
-from __future__ import annotations
-
-import threading
-from typing import TYPE_CHECKING
 
 import pytest
 
-from support.injection import NO_SWEEP, inject, insert_at, redefine, replace_at
-from support.watermarks import QUEUE, claim, enqueue, let_slots_end, move_the_mark
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from support.fixtures import Connect
-    from support.servers import Connection
-
-    Scenario = Callable[[Connect], bool]
+from support.injection import BLOCK, NO_SWEEP, blocked_call, inject, insert_at, redefine, replace_at
+from support.sql import scalar
+from support.watermarks import ENQUEUE, advance_watermark, claim, wait_for_next_bucket
 
 
-def producer_still_open(connect: Connect) -> bool:
-    """A job is stamped, others pass it, and only then does it commit."""
-    producer, other = connect(autocommit=False), connect()
-    job = enqueue(producer)
-    move_the_mark(other)
+def producer_still_open(conn, producer):
+    """A job commits after newer jobs have been claimed."""
+    job = scalar(producer, ENQUEUE)
+    advance_watermark(conn)
     producer.commit()
-    return job in claim(other, 1000)
+    return job in claim(conn)
 
 
-def producer_after_a_rolled_back_savepoint(connect: Connect) -> bool:
-    """The savepoint's rollback drops its locks: the next enqueue must announce itself again."""
-    producer, other = connect(autocommit=False), connect()
+def producer_after_a_rolled_back_savepoint(conn, producer):
+    """The rollback releases the producer's locks, so the next enqueue must register again."""
     producer.execute("savepoint s")
-    enqueue(producer)
+    scalar(producer, ENQUEUE)
     producer.execute("rollback to savepoint s")
-    job = enqueue(producer)
-    move_the_mark(other)
-    producer.commit()
-    return job in claim(other, 1000)
+    return producer_still_open(conn, producer)
 
 
-def producer_slow_to_lock(connect: Connect, delay: str | None = None) -> bool:
-    """The producer is descheduled between its first look at the clock and its lock."""
-    producer, other = connect(autocommit=False), connect()
-    # As in a session that has made jobs before: without options it is one statement.
+def producer_slow_to_lock(conn, producer):
+    """The fast path of enqueue stalls between choosing a time bucket and locking it."""
+    block = (
+        "and case when current_setting('test.blocked', true) = 'on'"
+        " then (pg_advisory_xact_lock(7), 0) is not null else true end"
+    )
+    inject(conn, insert_at("enqueue lock", block))
+    # The fast path requires that the session has already checked for a failover.
     producer.execute("select pgq_sql._handle_failover()")
-    producer.execute("set test.slow = 'once'")
-    found: list[int] = []
-    thread = threading.Thread(target=lambda: found.append(enqueue(producer, delay)))
-    thread.start()
-    move_the_mark(other)
-    thread.join()
-    move_the_mark(other)
+    return stalled_enqueue_is_claimed(conn, producer, ENQUEUE)
+
+
+def producer_with_options_slow_to_lock(conn, producer):
+    """The general path stalls at the corresponding point in _register_producer."""
+    inject(conn, insert_at("producer lock", BLOCK))
+    query = "select job_id from pgq_sql.enqueue('q', delay => '0')"
+    return stalled_enqueue_is_claimed(conn, producer, query)
+
+
+def stalled_enqueue_is_claimed(conn, producer, query):
+    with blocked_call(conn, producer, query) as call:
+        advance_watermark(conn)
+    job = call.end()
+    assert isinstance(job, int)
+    advance_watermark(conn)
     producer.commit()
-    return found[0] in claim(other, 1000)
+    return job in claim(conn)
 
 
-def producer_with_options_slow_to_lock(connect: Connect) -> bool:
-    """The same for a call that _register_producer sees to."""
-    return producer_slow_to_lock(connect, "0")
-
-
-def claim_rolled_back(connect: Connect) -> bool:
-    """A claim is open while others claim what comes after its job; then it is rolled back."""
-    claimer, other = connect(autocommit=False), connect()
-    move_the_mark(other)
-    job = enqueue(other)
+def claim_rolled_back(conn, claimer):
+    """A claim rolls back after newer jobs have been claimed."""
+    advance_watermark(conn)
+    job = scalar(conn, ENQUEUE)
     assert claim(claimer) == [job]
-    move_the_mark(other)
+    advance_watermark(conn)
     claimer.rollback()
-    return job in claim(other, 1000)
+    return job in claim(conn)
 
 
-def claim_with_an_old_snapshot(connect: Connect) -> bool:
-    """A claim in REPEATABLE READ does not see what was committed since; no mark may pass that."""
-    claimer, other = connect(autocommit=False), connect()
-    seen = enqueue(other)
+def claim_with_an_old_snapshot(conn, claimer):
+    """A claim in REPEATABLE READ cannot see a job committed after its snapshot."""
+    visible = scalar(conn, ENQUEUE)
     claimer.execute("set transaction isolation level repeatable read")
     claimer.execute("select count(*) from pgq_sql.job")
-    job = enqueue(other)
-    let_slots_end(other)
-    assert claim(claimer) == [seen]
-    let_slots_end(other)
+    job = scalar(conn, ENQUEUE)
+    wait_for_next_bucket()
+    assert claim(claimer) == [visible]
+    wait_for_next_bucket()
     assert claim(claimer) == []
     claimer.commit()
-    return job in claim(other, 1000)
+    return job in claim(conn)
 
 
-SLOW_LOCK = insert_at(
-    "enqueue lock",
-    "and case when current_setting('test.slow', true) = 'once'"
-    " then (pg_sleep(1.2), set_config('test.slow', '', false)) is not null else true end",
-)
-SLOW_LOCK_WITH_OPTIONS = insert_at(
-    "producer lock",
-    "perform set_config('test.slow', '', false), pg_sleep(1.2)"
-    " where current_setting('test.slow', true) = 'once';",
-)
-SCENARIOS = {
-    producer_still_open: [],
-    producer_after_a_rolled_back_savepoint: [],
-    producer_slow_to_lock: [SLOW_LOCK],
-    producer_with_options_slow_to_lock: [SLOW_LOCK_WITH_OPTIONS],
-    claim_rolled_back: [],
-    claim_with_an_old_snapshot: [],
-}
-
+IGNORE_PRODUCERS = redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));")
 FAULTS = {
-    "open producers are ignored": (
-        producer_still_open,
-        redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));"),
+    producer_still_open: IGNORE_PRODUCERS,
+    producer_after_a_rolled_back_savepoint: IGNORE_PRODUCERS,
+    producer_slow_to_lock: replace_at("enqueue bucket check", ""),
+    producer_with_options_slow_to_lock: redefine(
+        "_register_producer",
+        "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
     ),
-    "enqueue skips the bucket check": (
-        producer_slow_to_lock,
-        replace_at("enqueue bucket check", ""),
-    ),
-    "the clock is read before the lock": (
-        producer_with_options_slow_to_lock,
-        redefine(
-            "_register_producer",
-            "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
-        ),
-    ),
-    "the watermark skips locked jobs": (
-        claim_rolled_back,
-        insert_at("watermark limit", "for update skip locked"),
-    ),
-    "old snapshots write watermarks": (
-        claim_with_an_old_snapshot,
-        replace_at("maintenance isolation check", "if false"),
-    ),
+    claim_rolled_back: insert_at("watermark limit", "for update skip locked"),
+    claim_with_an_old_snapshot: replace_at("maintenance isolation check", "if false"),
 }
 
 
-@pytest.fixture
-def queue(conn: Connection) -> Connection:
-    """A queue whose claims do not sweep."""
-    conn.execute("select pgq_sql.create_queue(%s, visibility_timeout => '10 min')", [QUEUE])
+@pytest.fixture(autouse=True)
+def queue_without_sweeps(conn):
+    conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '10 min')")
     inject(conn, NO_SWEEP)
-    return conn
 
 
-@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.__name__)
-def test_the_job_is_claimed(queue: Connection, connect: Connect, scenario: Scenario) -> None:
-    for one in SCENARIOS[scenario]:
-        inject(queue, one)
-
-    assert scenario(connect)
+@pytest.mark.parametrize("scenario", FAULTS)
+def test_the_job_is_claimed(conn, connect, scenario):
+    assert scenario(conn, connect(autocommit=False))
 
 
-@pytest.mark.parametrize("fault", FAULTS)
-def test_with_the_fault_it_is_not(queue: Connection, connect: Connect, fault: str) -> None:
-    scenario, planted = FAULTS[fault]
-    for one in [*SCENARIOS[scenario], planted]:
-        inject(queue, one)
-
-    assert not scenario(connect)
+@pytest.mark.parametrize("scenario", FAULTS)
+def test_the_job_is_missed_without_the_safeguard(conn, connect, scenario):
+    inject(conn, FAULTS[scenario])
+    assert not scenario(conn, connect(autocommit=False))
