@@ -1,52 +1,104 @@
-"""Runs each pgTAP file of tests/sql in a database of its own and counts its assertions."""
+"""Runs the files of tests/sql, and tests the fallback assertions and the TAP parser."""
 
-from __future__ import annotations
-
-import os
-import subprocess
-from collections.abc import Callable
-from pathlib import Path
+import re
 
 import pytest
 
+from support import pgtap
 from support.fixtures import dbname_of
-from support.pgtap import FILES, parse
-from support.servers import Connection, Server, psql
 
-Record = Callable[[str, object], None]
+PASSING = [
+    "ok(true)",
+    "is(1.0, 1.00)",
+    "is(null::int, null)",
+    "isnt(1, null)",
+    "cmp_ok(1, '<', 2)",
+    "matches('abc'::text, '^a')",
+    "is_empty('select where false')",
+    "isnt_empty('select null')",
+    "results_eq('values (1, null), (2, null)', 'values (1, null), (2, null)')",
+    "results_eq('values (1), (2)', array[1, 2])",
+    "set_eq('values (2), (1), (1)', array[1, 2])",
+    "lives_ok('select 1')",
+    "throws_ok('select 1 / 0', '22012', null, 'any message')",
+    "throws_ok('select 1 / 0', '22012', 'division by zero')",
+    "skip('reason', 1)",
+]
+FAILING = [
+    "ok(false)",
+    "ok(null)",
+    "is(1, 2)",
+    "is(null, 1)",
+    "isnt(1, 1)",
+    "isnt(null::int, null)",
+    "cmp_ok(2, '<', 1)",
+    "cmp_ok(null, '<', 1)",
+    "matches('abc'::text, '^b')",
+    "matches(null::text, '')",
+    "is_empty('select null')",
+    "is_empty('select where true')",
+    "isnt_empty('select where false')",
+    "results_eq('values (1, 2)', 'values (1, null::int)')",
+    "results_eq('values (1, 2)', 'values (1)')",
+    "results_eq('values (1::bigint)', 'values (1)')",
+    "results_eq('values (2), (1)', array[1, 2])",
+    "results_eq('values (1), (3)', array[1, 2])",
+    "results_eq('values (1), (null)', array[1])",
+    "results_eq('values (1)', array[1, null])",
+    "set_eq('values (1)', array[1, 2])",
+    "set_eq('values (1), (2)', 'values (1)')",
+    "lives_ok('select 1 / 0')",
+    "throws_ok('select 1', null, null, 'no error')",
+    "throws_ok('select 1 / 0', '22023', null, 'wrong code')",
+    "throws_ok('select 1 / 0', '22012', 'wrong message')",
+]
 
-SCRIPT = "PGQ_TEST_PGTAP"
-"""The environment's variable with a pgtap.sql, for servers without the extension."""
+
+@pytest.fixture(scope="module")
+def template(server, template):
+    """The shared template with pgTAP added."""
+    with server.database(template, prefix="pgq_template") as name:
+        with server.admin(name) as admin:
+            pgtap.load(admin)
+        yield name
 
 
-@pytest.fixture
-def pgtap(server: Server, database: str, admin: Connection) -> str:
-    """The administrator's URI of a database with pgTAP; skips where the server has none."""
-    if psql() is None:
-        pytest.skip("no psql on PATH")
-    admin.execute("create schema tap")
-    if admin.execute("select 1 from pg_available_extensions where name = 'pgtap'").fetchone():
-        admin.execute("create extension pgtap schema tap")
-    elif SCRIPT in os.environ:
-        admin.execute("set search_path = tap")
-        admin.execute(Path(os.environ[SCRIPT]).read_bytes())
-    else:
-        pytest.skip("the server has no pgtap extension")
-    return server.script_dsn(dbname_of(database))
+@pytest.mark.parametrize("path", pgtap.FILES, ids=lambda path: path.stem)
+def test_pgtap(path, server, database, record_property):
+    record_property("assertions", pgtap.run(path, server.script_dsn(dbname_of(database))))
 
 
-@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_pgtap(path: Path, pgtap: str, record_property: Record) -> None:
-    program = psql()
-    assert program is not None
-    command = [program, "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-f", str(path), pgtap]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
-    tap = parse(done.stdout)
-    problems = tap.problems
-    if done.returncode:
-        problems.append(f"psql ended with {done.returncode}")
-    assert not problems, "\n".join([*problems, done.stdout, done.stderr])
-    record_property("assertions", tap.passed)
+def use_fallback(admin):
+    admin.execute("alter schema tap rename to replaced")
+    pgtap.load(admin, pgtap.FALLBACK)
+
+
+@pytest.mark.parametrize("fallback", [False, True], ids=["selected", "fallback"])
+def test_assertions_pass_and_fail(admin, fallback):
+    if fallback:
+        use_fallback(admin)
+    admin.execute("set search_path = tap; select plan(1)")
+    for call in PASSING + FAILING:
+        tap = pgtap.parse(admin.execute(f"select {call}").fetchone()[0])
+        assert (tap.passed, len(tap.failed)) == ((1, 0) if call in PASSING else (0, 1)), call
+
+
+def test_fallback_defines_every_assertion_in_use(admin):
+    use_fallback(admin)
+    missing = admin.execute(
+        "select proname from pg_proc where pronamespace = 'replaced'::regnamespace"
+        " except select proname from pg_proc where pronamespace = 'tap'::regnamespace"
+    )
+    source = "".join(path.read_text() for path in pgtap.FILES)
+    assert not {name for (name,) in missing} & set(re.findall(r"(?<![.\w])(\w+)\(", source))
+
+
+@pytest.mark.slow
+def test_every_file_passes_with_the_fallback(server, template):
+    for path in pgtap.FILES:
+        with server.database(template) as name, server.admin(name) as admin:
+            use_fallback(admin)
+            pgtap.run(path, server.dsn(name))
 
 
 @pytest.mark.parametrize(
@@ -64,5 +116,5 @@ def test_pgtap(path: Path, pgtap: str, record_property: Record) -> None:
         ("", "0 plans instead of one"),
     ],
 )
-def test_tap_parser(output: str, problem: str | None) -> None:
-    assert parse(output).problems == ([] if problem is None else [problem])
+def test_tap_parser(output, problem):
+    assert pgtap.parse(output).problems == ([] if problem is None else [problem])
