@@ -24,11 +24,11 @@ class AsRole(Protocol):
     def __call__(self, *capabilities: str) -> Connection: ...
 
 
-def no_session_left(server: Server, dbname: str, patience: float = 3) -> None:
-    """Fail if somebody is still connected to the database, and say who."""
-    # A closed connection is still listed for a moment, until its backend has gone.
+def no_session_left(server: Server, dbname: str, timeout: float = 10) -> None:
+    """Fail with a list of the sessions that are still connected to the database."""
+    # A closed connection stays listed until its backend exits.
     try:
-        wait_until(lambda: not server.sessions(dbname), patience)
+        wait_until(lambda: not server.sessions(dbname), timeout)
     except AssertionError:
         lines = [
             f"  pid {pid}, {application!r}, {state}: {str(query)[:200]}"
@@ -39,5 +39,5 @@ def no_session_left(server: Server, dbname: str, patience: float = 3) -> None:
 
 
 def dbname_of(dsn: str) -> str:
-    """The database that a URI names."""
+    """Return the database name in a connection string."""
     return str(conninfo_to_dict(dsn)["dbname"])

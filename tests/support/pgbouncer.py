@@ -1,10 +1,8 @@
-"""pgbouncer in front of the server under test.
+"""Runs PgBouncer in front of the server under test.
 
-As a plugin (`pytest -p pooling`) it puts one between every test and its database, but for the
-administrator, who sees to the databases themselves.
+As a plugin (`pytest -p support.pgbouncer`) it routes every test's connections through PgBouncer.
+The administrator, who creates and drops the databases, still connects directly.
 """
-
-from __future__ import annotations
 
 import os
 import pwd
@@ -13,16 +11,13 @@ import subprocess
 import tempfile
 from dataclasses import dataclass, field, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 import psycopg
 import pytest
 
+from support.fixtures import CHOICE
 from support.servers import Choice, Server, wait_until
-
-if TYPE_CHECKING:
-    from types import TracebackType
 
 PROGRAM = shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
 STATS = "pgq_stats"
@@ -45,9 +40,9 @@ stats_users = {stats}
 
 
 class Pgbouncer:
-    """One pgbouncer, for the owner of the test databases; a context manager."""
+    """A context manager that runs PgBouncer for the owner of the test databases."""
 
-    def __init__(self, server: Server, mode: str = "transaction", size: int = 10) -> None:
+    def __init__(self, server, mode="transaction", size=10):
         assert PROGRAM is not None
         self._server = server
         self.folder = Path(tempfile.mkdtemp(prefix="pgq-bouncer-"))
@@ -83,48 +78,43 @@ class Pgbouncer:
                 stderr=log,
             )
         try:
-            wait_until(self._answers, 60, message="pgbouncer")
+            wait_until(self._is_ready, 60, message="pgbouncer")
         except BaseException as error:
             error.add_note(self.log.read_text())
             self.close()
             raise
 
-    def __enter__(self) -> Pgbouncer:
+    def __enter__(self):
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        traceback: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_):
         self.close()
 
-    def _account(self) -> int | None:
-        """Who runs it: not root, and somebody who can reach the server's socket."""
+    def _account(self):
+        """Return a user other than root that can reach the server's socket, if one is needed."""
         if os.geteuid() != 0:
             return None
         host = self._server.host
         owner = os.stat(host).st_uid if host.startswith("/") else 0
         return owner or pwd.getpwnam("nobody").pw_uid
 
-    def _answers(self) -> bool:
-        assert self._process.poll() is None, "pgbouncer has ended"
+    def _is_ready(self):
+        assert self._process.poll() is None, "pgbouncer exited"
         try:
             self.console("show version")
         except psycopg.OperationalError:
             return False
         return True
 
-    def close(self) -> None:
+    def close(self):
         self._process.kill()
         self._process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def console(self, command: str) -> list[dict[str, Any]]:
-        """What its admin console answers."""
+    def console(self, command):
+        """Run a command on the admin console and return its rows."""
         with psycopg.connect(self.dsn("pgbouncer", STATS), autocommit=True) as conn:
-            # It knows the simple protocol alone.
+            # The console supports only the simple query protocol.
             result = conn.pgconn.exec_(command.encode())
             names = [result.fname(column) or b"" for column in range(result.nfields)]
             return [
@@ -135,8 +125,8 @@ class Pgbouncer:
                 for row in range(result.ntuples)
             ]
 
-    def dsn(self, dbname: str, user: str | None = None) -> str:
-        """The URI of a database behind it."""
+    def dsn(self, dbname, user=None):
+        """Return the pooled URI of a database."""
         user = user or self._server.owner
         return (
             f"postgresql://{quote(user, safe='')}@/{quote(dbname, safe='')}"
@@ -146,20 +136,20 @@ class Pgbouncer:
 
 @dataclass
 class PooledServer(Server):
-    """A server whose owner's databases are reached through a pgbouncer, but for templates."""
+    """A server whose owner connects through PgBouncer, except to templates."""
 
     bouncer: Pgbouncer = field(kw_only=True)
 
-    def dsn(self, dbname: str = "postgres", user: str | None = None, password: str = "") -> str:
+    def dsn(self, dbname="postgres", user=None, password=""):
         if user is not None and user == self.owner and not dbname.startswith("pgq_template"):
             return self.bouncer.dsn(dbname)
         return super().dsn(dbname, user, password)
 
-    def script_dsn(self, dbname: str) -> str:
+    def script_dsn(self, dbname):
         return self.bouncer.dsn(dbname, self.user)
 
-    def sessions(self, dbname: str) -> list[tuple[object, ...]]:
-        """Those of pgbouncer's clients: its own connections stay when they have gone."""
+    def sessions(self, dbname):
+        """Return PgBouncer's clients, because its server connections outlive them."""
         return [
             (0, client["application_name"], client["state"], "")
             for client in self.bouncer.console("show clients")
@@ -169,29 +159,27 @@ class PooledServer(Server):
 
 @dataclass(frozen=True)
 class PooledChoice(Choice):
-    def start(self) -> Server:
-        server = super().start()
+    def start(self, **options):
+        server = super().start(**options)
         bouncer = Pgbouncer(server, size=int(os.environ.get("PGQ_POOL_SIZE", "10")))
         close = server.close
 
-        def close_both() -> None:
+        def close_both():
             bouncer.close()
             close()
 
         server.close = close_both
-        told = {each.name: getattr(server, each.name) for each in fields(Server)}
-        return PooledServer(**told, bouncer=bouncer)
+        attributes = {each.name: getattr(server, each.name) for each in fields(Server)}
+        return PooledServer(**attributes, bouncer=bouncer)
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_configure(config: pytest.Config) -> None:
-    from support.fixtures import CHOICE
-
+def pytest_configure(config):
     choice = config.stash[CHOICE]
     config.stash[CHOICE] = PooledChoice(choice.dsn, choice.bindir)
 
 
-# These are about what a session keeps, which is what a pooler takes away.
+# These tests depend on session state, which transaction pooling does not preserve.
 SESSIONS_OWN = (
     "client/test_client.py::TestConsume::test_wait",
     "client/test_client_connections.py::TestConnections"

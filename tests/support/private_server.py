@@ -1,65 +1,58 @@
-"""A server of one test's own, which it may restart, kill and replace by another.
+"""A server that one test may restart, kill or fail over.
 
-Nothing is held back from the disk. What dies here is processes, not a machine.
+These faults kill processes. They do not simulate a power failure, which loses unflushed writes.
 """
-
-from __future__ import annotations
 
 import contextlib
 import os
-import pwd
 import shutil
 import signal
 import subprocess
 import tempfile
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import psycopg
 
-from support.servers import Choice, Server, _run, embedded_bindir, wait_until
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-    from types import TracebackType
+from pgq_sql._db._launcher import as_account, installations, run_as
+from support.servers import Choice, Server, wait_until
 
 Mode = Literal["fast", "immediate"]
 
 PATIENCE = 60.0
 FOLLOWER = "follower"
-"""What a standby calls itself, for synchronous_standby_names."""
+"""A standby's name, for synchronous_standby_names."""
 SETTINGS = {
     "listen_addresses": "",
     "max_connections": "200",
-    # What the servers of other tests do without: a crash is followed by a recovery here.
+    # Crash recovery must run as it does in production.
     "fsync": "on",
     "full_page_writes": "on",
-    # For a standby that begins to follow while much is written.
+    # Lets a standby start streaming under a heavy write load.
     "wal_keep_size": "512MB",
 }
 
 
 @dataclass
 class Node:
-    """The server of one data folder; a child of this process, which so learns of its end."""
+    """The server of one data directory. It runs as a child process so that its exit is seen."""
 
     bindir: Path
     data: Path
     server: Server
-    """Its address."""
     account: str | None
-    """Who runs it, if we are not to."""
+    """The operating system user that runs the server, if not the current one."""
     _postmaster: subprocess.Popen[bytes] | None = field(default=None, repr=False)
 
-    def start(self) -> None:
-        """Start it, and wait until it answers.
+    def start(self):
+        """Start the server and wait until it accepts connections.
 
-        After `kill` its other processes may live for a moment, and have its shared memory. It
-        refuses to start as long as they do.
+        After `kill`, old backends may briefly hold the shared memory. A new postmaster exits while
+        they do, so the launch is retried.
         """
 
-        def answers() -> bool:
+        def accepts_connections():
             if self._postmaster is None or self._postmaster.poll() is not None:
                 self._postmaster = self._launch()
             with contextlib.suppress(psycopg.OperationalError), self.server.admin():
@@ -67,12 +60,12 @@ class Node:
             return False
 
         try:
-            wait_until(answers, PATIENCE, message="the start of the server")
+            wait_until(accepts_connections, PATIENCE, message="the start of the server")
         except AssertionError as error:
             error.add_note((self.data / "log").read_text()[-2000:])
             raise
 
-    def _launch(self) -> subprocess.Popen[bytes]:
+    def _launch(self):
         settings = {
             **SETTINGS,
             "unix_socket_directories": self.server.host,
@@ -84,117 +77,106 @@ class Node:
             return subprocess.Popen(
                 [self.bindir / "postgres", "-D", self.data, *options],
                 cwd=self.data,
-                user=self.account,
-                extra_groups=None if self.account is None else [],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
+                **as_account(self.account),
             )
 
-    def stop(self, mode: Mode) -> None:
-        """Stop it if it runs; `immediate` is a crash, of which it is told."""
+    def stop(self, mode):
+        """Stop the server if it is running. Mode `immediate` forces crash recovery."""
         if self._postmaster is None or self._postmaster.poll() is None:
             self._ctl("-m", mode, "stop")
         if self._postmaster is not None:
             self._postmaster.wait(PATIENCE)
 
-    def kill(self) -> None:
-        """End it without a word. Its other processes notice, and end by themselves."""
+    def kill(self):
+        """Send SIGKILL to the postmaster. Its children then exit on their own."""
         assert self._postmaster is not None
         self._postmaster.kill()
         self._postmaster.wait(PATIENCE)
 
-    def kill_backend(self, pid: int) -> None:
-        """End the process of one session; the server then ends all others, and recovers."""
-        with self.server.admin() as witness:
+    def kill_backend(self, pid):
+        """Send SIGKILL to a backend. The server then ends all sessions and recovers."""
+        with self.server.admin() as observer:
             os.kill(pid, signal.SIGKILL)
 
-            def ended() -> bool:
+            def ended():
                 with contextlib.suppress(psycopg.OperationalError):
-                    witness.execute("select")
+                    observer.execute("select")
                     return False
                 return True
 
             wait_until(ended, PATIENCE, message="the end of all sessions")
 
-    def damages(self, dbname: str) -> list[str]:
-        """What pg_amcheck says of a database: each table against all of its indexes."""
+    def damages(self, dbname):
+        """Return pg_amcheck's findings from checking each table against its indexes."""
         server = self.server
         address = ("-h", server.host, "-p", str(server.port), "-U", server.user, "-w", "-d", dbname)
         options = ("--install-missing", "--heapallindexed", "--parent-check")
-        told = subprocess.run(
+        result = subprocess.run(
             [self.bindir / "pg_amcheck", *address, *options],
             check=False,
             capture_output=True,
             text=True,
         )
-        if told.returncode not in (0, 2):
-            raise RuntimeError(f"pg_amcheck failed:\n{told.stderr}")
-        return told.stdout.splitlines()
+        if result.returncode not in (0, 2):
+            raise RuntimeError(f"pg_amcheck failed:\n{result.stderr}")
+        return result.stdout.splitlines()
 
-    def promote(self) -> None:
+    def promote(self):
         """Make a standby the primary."""
         self._ctl("promote")
 
-    def set(self, statement: str) -> None:
-        """Change its settings with `alter system`."""
+    def set(self, statement):
+        """Run an ALTER SYSTEM statement and reload the configuration."""
         with self.server.admin() as admin:
             admin.execute(statement.encode())
             admin.execute("select pg_reload_conf()")
 
-    def copy(self, folder: Path, port: int) -> Node:
-        """A standby that follows it, not started yet."""
+    def copy(self, folder, port):
+        """Create a standby of this server, without starting it."""
         if self.account is not None:
             shutil.chown(folder, self.account)
         server, data = self.server, folder / "data"
         address = ("-h", server.host, "-p", str(server.port), "-U", server.user, "-w")
         options = ("-N", "-R", "-c", "fast", "-D", str(data))
-        _run(self.account, folder, self.bindir / "pg_basebackup", *address, *options)
+        run_as(self.account, folder, self.bindir / "pg_basebackup", *address, *options)
         return Node(self.bindir, data, replace(server, port=port, label="standby"), self.account)
 
-    def _ctl(self, *arguments: str) -> None:
+    def _ctl(self, *arguments):
         program = self.bindir / "pg_ctl"
-        _run(self.account, self.data.parent, program, "-D", self.data, "-w", *arguments)
+        run_as(self.account, self.data.parent, program, "-D", self.data, "-w", *arguments)
 
 
 class PrivateServer:
-    """A server that is started for this, and can be restarted; a context manager."""
+    """A context manager that runs a dedicated server."""
 
-    def __init__(self, bindir: Path) -> None:
-        self.server: Server = Choice(bindir=bindir).start()
-        with self.server.admin() as admin:
-            row = admin.execute("select setting from pg_settings where name = 'data_directory'")
-            ((folder,),) = row.fetchall()
-        data = Path(str(folder))
-        owner = data.stat().st_uid
-        account = pwd.getpwuid(owner).pw_name if owner != os.geteuid() else None
-        self.node = Node(bindir, data, self.server, account)
+    def __init__(self, bindir):
+        self.server = Choice(bindir=bindir).start()
+        cluster = self.server.cluster
+        self.node = Node(cluster.bindir, cluster.data, self.server, cluster.account)
         try:
             self.restart("fast")
         except BaseException:
             self.close()
             raise
 
-    def __enter__(self) -> PrivateServer:
+    def __enter__(self):
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        traceback: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_):
         self.close()
 
-    def restart(self, mode: Mode) -> None:
-        """Stop it and start it again; `immediate` is a crash."""
+    def restart(self, mode):
+        """Restart the server. Mode `immediate` forces crash recovery."""
         self.node.stop(mode)
         self.node.start()
 
     @contextlib.contextmanager
-    def standby(self) -> Iterator[Server]:
-        """A second server that follows it, and can only be read."""
+    def standby(self):
+        """Run a read-only streaming standby."""
         with tempfile.TemporaryDirectory(prefix="pgq-standby-") as folder:
             node = self.node.copy(Path(folder), self.server.port + 1)
             try:
@@ -203,13 +185,13 @@ class PrivateServer:
             finally:
                 node.stop("immediate")
 
-    def close(self) -> None:
+    def close(self):
         self.node.stop("immediate")
-        # Of one that was killed.
+        # A killed postmaster leaves its lock file behind.
         (self.node.data / "postmaster.pid").unlink(missing_ok=True)
         self.server.close()
 
 
-def bindir_for(choice: Choice) -> Path | None:
-    """The programs to start a private server with; None where there are none."""
-    return choice.bindir or embedded_bindir()
+def bindir_for(choice):
+    """Return the programs to start a private server with, or None if there are none."""
+    return choice.bindir or next((each.bindir for each in installations()), None)

@@ -1,21 +1,12 @@
-"""The tests' own tools: which server is chosen, how a test waits, what it may leave behind."""
-
-from __future__ import annotations
+"""Tests of server selection, the wait helpers and the shared fixtures."""
 
 import threading
-from typing import TYPE_CHECKING
 
 import psycopg
 import pytest
 
 from support.fixtures import dbname_of, no_session_left
 from support.servers import Choice, embedded_bindir, wait_for_lock, wait_until
-
-if TYPE_CHECKING:
-    from pathlib import Path
-
-    from support.fixtures import AsRole, Connect
-    from support.servers import Connection, Server
 
 
 @pytest.mark.parametrize(
@@ -29,13 +20,13 @@ if TYPE_CHECKING:
         ("embedded", {"PGQ_DSN": "postgresql://h/d"}, None),
     ],
 )
-def test_choice_of_server(option: str | None, environ: dict[str, str], dsn: str | None) -> None:
+def test_choice_of_server(option, environ, dsn):
     choice = Choice.of(option, environ)
     assert choice.dsn == dsn
     assert (choice.bindir is None) == (dsn is not None)
 
 
-def test_choice_of_programs(tmp_path: Path) -> None:
+def test_choice_of_programs(tmp_path):
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin" / "initdb").touch()
     assert Choice.of(str(tmp_path), {}).bindir == tmp_path / "bin"
@@ -46,16 +37,16 @@ def test_choice_of_programs(tmp_path: Path) -> None:
         Choice.of(str(tmp_path / "nothing"), {})
 
 
-def test_wait_until_gives_up() -> None:
-    with pytest.raises(AssertionError, match="the moon did not come true"):
-        wait_until(lambda: False, 0.01, message="the moon")
+def test_wait_until_times_out():
+    with pytest.raises(AssertionError, match="waiting for the job"):
+        wait_until(lambda: False, 0.01, message="the job")
 
 
-def test_wait_for_lock(connect: Connect) -> None:
+def test_wait_for_lock(connect):
     holder, waiter, observer = connect(), connect(), connect()
     waiting = threading.Thread(target=waiter.execute, args=["select pg_advisory_lock(1)"])
     holder.execute("select pg_advisory_lock(1)")
-    with pytest.raises(AssertionError, match="waiting for a lock"):
+    with pytest.raises(AssertionError, match="to block on a lock"):
         wait_for_lock(observer, waiter.info.backend_pid, 0.01)
     waiting.start()
     wait_for_lock(observer, waiter.info.backend_pid)
@@ -64,7 +55,7 @@ def test_wait_for_lock(connect: Connect) -> None:
     assert not waiting.is_alive()
 
 
-def test_a_session_left_open_is_told(server: Server, database: str) -> None:
+def test_leaked_session_is_reported(server, database):
     name = dbname_of(database)
     with psycopg.connect(database, application_name="forgotten") as conn:
         conn.execute("select 'the last query'")
@@ -73,8 +64,8 @@ def test_a_session_left_open_is_told(server: Server, database: str) -> None:
     no_session_left(server, name)
 
 
-def test_roles(conn: Connection, admin: Connection, as_role: AsRole) -> None:
-    def is_superuser(session: Connection) -> object:
+def test_roles(conn, admin, as_role):
+    def is_superuser(session):
         return session.execute(
             "select usesuper from pg_user where usename = current_user"
         ).fetchall()

@@ -1,4 +1,4 @@
-"""`pgq demo`: real work through the queue, from an empty server to a table of figures."""
+"""The `pgq demo` command: installs the schema, runs a workload and prints its statistics."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ...client import Client
 from .._base import FAILED, AsJson, reaching
 from .._output import print_json, progress
 from .._parsing import integer
-from ._server import Place, place
+from ._server import DemoServer, demo_server
 from ._work import PINGS, QUEUE, Demo, standard_library
 
 if TYPE_CHECKING:
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
 
 Figures: TypeAlias = dict[str, Any]
 
-GO_ON = """\
-Everything is left as it is. To go on: {psql}
+NEXT_STEPS = """\
+The server and its data were kept. To continue: {psql}
   select job_id, reason, error from pgq_sql.dead_jobs;
   select * from pgq_sql.enqueue('demo', '{{"name": "mine"}}', delay => '5 s');
   select job_id, run_at, payload from pgq_sql.jobs;
   select job_id, token, payload from pgq_sql.claim('demo', 'me');
   select pgq_sql.ack(JOB_ID, TOKEN);
-Or with the command: {pgq}
+Or use the CLI: {pgq}
 """
 
 
@@ -46,22 +46,25 @@ def demo(
         str,
         typer.Option(
             envvar="PGQ_DSN",
-            help="Connection string. Default: libpq's variables (PGHOST …), else its own server.",
+            help="Connection string. Default: libpq's variables, or else a temporary server.",
         ),
     ] = "",
     data: Annotated[
         Path | None,
-        typer.Option(help="Folder for the data of its own server. Default: a temporary one."),
+        typer.Option(help="Data directory of the server that the demo starts. Default: temporary."),
     ] = None,
     keep: Annotated[
-        bool, typer.Option("--keep", help="Leave everything as it is, to go on in psql.")
+        bool, typer.Option("--keep", help="Keep the server and its data for use with psql.")
     ] = False,
     concurrency: Annotated[
-        int, typer.Option(parser=integer(1), metavar="INTEGER", help="Handlers at once.")
+        int,
+        typer.Option(parser=integer(1), metavar="INTEGER", help="Number of concurrent handlers."),
     ] = 8,
     limit: Annotated[
         int | None,
-        typer.Option(parser=integer(1), metavar="INTEGER", help="No more files than this."),
+        typer.Option(
+            parser=integer(1), metavar="INTEGER", help="Maximum number of files to count."
+        ),
     ] = None,
     as_json: AsJson = False,
 ) -> None:
@@ -71,21 +74,21 @@ def demo(
     console = Console(highlight=False, quiet=as_json)
     with ExitStack() as stack:
         with progress("PostgreSQL is starting", None, quiet=as_json):
-            where = stack.enter_context(place(dsn, data, keep))
-        with reaching(where.dsn):
-            change = _install.migrate(where.dsn)
-        with Client(where.dsn) as client:
+            server = stack.enter_context(demo_server(dsn, data, keep))
+        with reaching(server.dsn):
+            change = _install.migrate(server.dsn)
+        with Client(server.dsn) as client:
             figures = _run(client, console, concurrency, standard_library()[:limit])
         if as_json:
-            print_json(figures | {"dsn": where.dsn, "stop": where.stop})
-        for mistake in figures["mistakes"]:
-            console.print(f"[red]mistake:[/] {mistake}")
+            print_json(figures | {"dsn": server.dsn, "stop": server.stop})
+        for problem in figures["mistakes"]:
+            console.print(f"[red]check failed:[/] {problem}")
         if figures["mistakes"]:
             raise typer.Exit(FAILED)
         if keep:
-            _go_on(console, where)
-        elif not where.started:
-            _clean_up(console, where, made=change.start == BASE)
+            _print_next_steps(console, server)
+        elif not server.started:
+            _clean_up(console, server, installed=change.start == BASE)
 
 
 def _run(client: Client, console: Console, concurrency: int, paths: Sequence[Path]) -> Figures:
@@ -101,13 +104,13 @@ def _run(client: Client, console: Console, concurrency: int, paths: Sequence[Pat
 
         late = Path(folder, "late.py")
         attempts, error = run.fail(late)
-        console.print(f"late.py isn't there: {attempts} attempts, then in dead_jobs with {error}")
-        late.write_text("# Here at last.\n")
+        console.print(f"late.py is missing: dead-lettered after {attempts} attempts with {error}")
+        late.write_text("# Created after the first job failed.\n")
         run.send(str(late))
         run.wait_for([str(late)])
-        console.print("late.py is there now: enqueued again and counted")
+        console.print("late.py now exists: enqueued again and counted")
 
-        with progress("measuring how fast an idle worker wakes", None, quiet=console.quiet):
+        with progress("measuring the latency of an idle worker", None, quiet=console.quiet):
             pings = run.ping()
 
     names = [*map(str, paths), str(late)]
@@ -117,7 +120,7 @@ def _run(client: Client, console: Console, concurrency: int, paths: Sequence[Pat
 
 
 class _ConsoleHandler(logging.Handler):
-    """Shows what the worker logs, such as each attempt that fails."""
+    """Prints the worker's log records, such as failed attempts."""
 
     def __init__(self, console: Console) -> None:
         super().__init__()
@@ -153,7 +156,7 @@ def _figures(run: Demo, names: Sequence[str], rate: float, pings: Sequence[float
         "files_per_second": rate,
         "start_in_backlog_ms": _percentiles([run.work.waited[name] for name in names[:-1]]),
         "start_when_idle_ms": _percentiles(pings),
-        "mistakes": run.mistakes(names),
+        "mistakes": run.verify(names),
     }
 
 
@@ -169,10 +172,13 @@ def _table(figures: Figures) -> Table:
         ("blank lines", "{blank_lines:,}"),
         ("jobs acked, retried, dead", "{acked:,}, {retried}, {dead}"),
         ("files per second, enqueue to ack", "{files_per_second:,.0f}"),
-        ("enqueue to start in the backlog, p50 p95 p99", _cuts("start_in_backlog_ms", figures)),
+        (
+            "enqueue to start in the backlog, p50 p95 p99",
+            _format_percentiles("start_in_backlog_ms", figures),
+        ),
         (
             f"enqueue to start when idle ({PINGS} jobs), p50 p95 p99",
-            _cuts("start_when_idle_ms", figures),
+            _format_percentiles("start_when_idle_ms", figures),
         ),
     ):
         table.add_row(label, value.format_map(figures))
@@ -186,26 +192,30 @@ def _percentiles(seconds: Sequence[float]) -> dict[str, float]:
     return {f"p{percent}": cuts[percent - 1] * 1000 for percent in (50, 95, 99)}
 
 
-def _cuts(name: str, figures: Figures) -> str:
+def _format_percentiles(name: str, figures: Figures) -> str:
     cuts: dict[str, float] = figures[name]
     return "  ".join(f"{cut:,.1f}" for cut in cuts.values()) + " ms" if cuts else ""
 
 
-def _go_on(console: Console, where: Place) -> None:
-    # In a clone it is in the virtual environment, which nobody has to activate.
+def _print_next_steps(console: Console, server: DemoServer) -> None:
+    # `make demo` does not activate the virtual environment, so pgq may not be on PATH.
     pgq = "pgq" if shutil.which("pgq") else Path(sys.executable).with_name("pgq")
-    own = f'{where.psql} "{where.dsn}"' if where.started else f"{where.psql}, as you connect to it"
-    dsn = f' --dsn "{where.dsn}"' if where.started else ""
-    text = GO_ON.format(psql=own, pgq=f"{pgq} jobs{dsn}")
-    if where.stop:
-        text += f"To stop the server: {where.stop}\n"
-    # As it is: no wrapping of lines that are to be copied, no markup in them.
+    psql = (
+        f'{server.psql} "{server.dsn}"'
+        if server.started
+        else f"{server.psql} with your connection options"
+    )
+    dsn = f' --dsn "{server.dsn}"' if server.started else ""
+    text = NEXT_STEPS.format(psql=psql, pgq=f"{pgq} jobs{dsn}")
+    if server.stop:
+        text += f"To stop the server: {server.stop}\n"
+    # The user copies these lines, so they must not be wrapped or parsed as markup.
     console.print(text, end="", soft_wrap=True, markup=False)
 
 
-def _clean_up(console: Console, where: Place, *, made: bool) -> None:
-    if made:
-        _install.migrate(where.dsn, to=BASE, downgrade=True)
-        console.print("The schema pgq_sql has been removed again.")
+def _clean_up(console: Console, server: DemoServer, *, installed: bool) -> None:
+    if installed:
+        _install.migrate(server.dsn, to=BASE, downgrade=True)
+        console.print("Removed the schema pgq_sql.")
     else:
-        console.print(f"Left in schema pgq_sql: queue {QUEUE}, empty, with a dead job for a day.")
+        console.print(f'The empty queue "{QUEUE}" remains. Its dead job is kept for one day.')

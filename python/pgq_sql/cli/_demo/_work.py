@@ -1,8 +1,9 @@
-"""What the demo does: counts the lines of files, one job each, and checks that all went well."""
+"""The demo's workload: one job per file counts its lines, and the results are verified."""
 
 from __future__ import annotations
 
 import hashlib
+import os
 import sysconfig
 import threading
 import time
@@ -26,19 +27,19 @@ ATTEMPTS = 3
 BACKOFF = timedelta(milliseconds=200)
 PINGS = 20
 PING_PAUSE = 0.1
-"""Seconds, so that each ping finds an idle worker."""
-PATIENCE = 60.0
-"""Seconds without any progress, after which something is wrong."""
+"""Seconds between pings, so that each finds the worker idle."""
+STALL_TIMEOUT = 60.0
+"""Seconds without progress after which the demo fails."""
 KEEP_DEAD = timedelta(days=1)
 
 
-class Stuck(PgqError):
-    """The demo has waited too long for its jobs."""
+class Stalled(PgqError):
+    """The demo's jobs made no progress within the timeout."""
 
 
 @dataclass(frozen=True)
-class Counted:
-    """What a job finds out about a file."""
+class LineCounts:
+    """The result of one job."""
 
     sha256: str
     code: int
@@ -46,32 +47,30 @@ class Counted:
     blank: int
 
 
-def count_lines(path: Path) -> Counted:
-    """Read a file as bytes: the standard library has some that are no text on purpose."""
+def count_lines(path: Path) -> LineCounts:
+    """Count lines as bytes, because some standard library files are not valid text."""
     content = path.read_bytes()
     lines = [line.strip() for line in content.splitlines()]
     blank = lines.count(b"")
     comment = sum(line.startswith(b"#") for line in lines)
     digest = hashlib.sha256(content).hexdigest()
-    return Counted(digest, len(lines) - blank - comment, comment, blank)
+    return LineCounts(digest, len(lines) - blank - comment, comment, blank)
 
 
 def standard_library() -> list[Path]:
-    """Every Python file that came with this Python."""
-    folder = Path(sysconfig.get_path("stdlib"))
-    foreign = {"site-packages", "dist-packages"}
-    return sorted(
-        path
-        for path in folder.rglob("*.py")
-        if path.is_file() and foreign.isdisjoint(path.relative_to(folder).parts)
-    )
+    """Return the Python files of this interpreter's standard library."""
+    paths: list[Path] = []
+    for folder, subfolders, names in os.walk(sysconfig.get_path("stdlib")):
+        subfolders[:] = set(subfolders) - {"site-packages", "dist-packages", "__pycache__"}
+        paths += [Path(folder, name) for name in names if name.endswith(".py")]
+    return sorted(filter(Path.is_file, paths))
 
 
 @dataclass
 class Work:
     """The handler and its results, which stay in memory."""
 
-    results: dict[str, Counted] = field(default_factory=dict)
+    results: dict[str, LineCounts] = field(default_factory=dict)
     runs: Counter[str] = field(default_factory=Counter)
     sent_at: dict[str, float] = field(default_factory=dict)
     waited: dict[str, float] = field(default_factory=dict)
@@ -79,12 +78,12 @@ class Work:
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def handle(self, job: RunningJob) -> None:
-        """Count a file's lines; a job without a file only measures how fast it gets here."""
-        begun = time.perf_counter()
+        """Count a file's lines. A job without a path only records its latency."""
+        started = time.perf_counter()
         name, path = job.payload["name"], job.payload.get("path")
         counted = count_lines(Path(path)) if path else None
         with self._lock:
-            self.waited[name] = begun - self.sent_at[name]
+            self.waited[name] = started - self.sent_at[name]
             self.runs[name] += 1
             if counted:
                 self.results[name] = counted
@@ -102,27 +101,27 @@ class Demo:
         self.running: Future[Report] = Future()
 
     def prepare(self) -> None:
-        """Make the queue; refuse one that somebody uses."""
-        made = self.client.create_queue(QUEUE, keep_dead=KEEP_DEAD)
-        if not made and self.client.next_run_at(QUEUE) is not None:
-            raise PgqError(f'queue "{QUEUE}" has jobs of somebody else: run the demo elsewhere')
+        """Create the queue, or raise PgqError if it already has jobs."""
+        created = self.client.create_queue(QUEUE, keep_dead=KEEP_DEAD)
+        if not created and self.client.next_run_at(QUEUE) is not None:
+            raise PgqError(f'queue "{QUEUE}" already has jobs: run the demo in another database')
 
-    def wait(self, ready: Callable[[], bool], seen: Callable[[], object]) -> None:
-        """Wait until `ready`; give up when what is `seen` has not changed for a long time."""
-        last, ends = seen(), time.monotonic() + PATIENCE
+    def wait(self, ready: Callable[[], bool], state: Callable[[], object]) -> None:
+        """Wait until `ready()` is true, or raise Stalled if `state()` stops changing."""
+        last, deadline = state(), time.monotonic() + STALL_TIMEOUT
         while not ready():
             if self.running.done():
                 self.running.result()
-            if (now := seen()) != last:
-                last, ends = now, time.monotonic() + PATIENCE
-            elif time.monotonic() > ends:
-                raise Stuck(f"nothing has happened for {PATIENCE:g} s: {self.worker.report}")
+            if (now := state()) != last:
+                last, deadline = now, time.monotonic() + STALL_TIMEOUT
+            elif time.monotonic() > deadline:
+                raise Stalled(f"no progress for {STALL_TIMEOUT:g} s: {self.worker.report}")
             time.sleep(0.02)
 
     def wait_for(
         self, names: Sequence[str], progress: Callable[[int], None] = lambda _: None
     ) -> None:
-        """Wait until all of these have run."""
+        """Wait until all the named jobs have run."""
 
         def done() -> int:
             count = sum(map(self.work.runs.__contains__, names))
@@ -133,7 +132,7 @@ class Demo:
 
     @contextmanager
     def working(self) -> Iterator[None]:
-        """Run the worker in a thread, and tell if it ends before its time."""
+        """Run the worker in a thread, and re-raise its exception if it fails."""
         with ThreadPoolExecutor(1, "pgq-demo") as executor:
             self.running = executor.submit(self.worker.run)
             try:
@@ -143,15 +142,15 @@ class Demo:
             self.report = self.running.result()
 
     def count_files(self, paths: Sequence[Path], progress: Callable[[int], None]) -> float:
-        """Enqueue the files in batches and wait for them; the answer is the jobs per second."""
+        """Enqueue the files in batches, wait for them, and return the jobs per second."""
         names = [str(path) for path in paths]
-        begun = time.perf_counter()
+        started = time.perf_counter()
         for start in range(0, len(names), BATCH):
             batch = names[start : start + BATCH]
             self.work.sent_at |= dict.fromkeys(batch, time.perf_counter())
             self.client.enqueue_many(QUEUE, [{"name": name, "path": name} for name in batch])
         self.wait_for(names, progress)
-        return len(names) / (self.work.done_at - begun)
+        return len(names) / (self.work.done_at - started)
 
     def send(self, name: str, **options: Any) -> int:
         """Enqueue one job."""
@@ -160,7 +159,7 @@ class Demo:
         return self.client.enqueue(QUEUE, {"name": name, **path}, **options).job_id
 
     def fail(self, missing: Path) -> tuple[int, str]:
-        """Send the job of a file that isn't there; the answer is its attempts and its error."""
+        """Enqueue a missing file, and return the dead job's attempts and error class."""
         job_id = self.send(str(missing), max_attempts=ATTEMPTS, retry_delay=BACKOFF)
         self.wait(lambda: self.worker.report.dead > 0, lambda: self.worker.report)
         with self.client._borrow() as conn:
@@ -171,7 +170,7 @@ class Demo:
         return attempts, error.partition(":")[0]
 
     def ping(self) -> list[float]:
-        """Send single jobs to the idle worker; the answer is how long each took to start."""
+        """Send single jobs to the idle worker and return their latencies in seconds."""
         names = [f"ping {number}" for number in range(PINGS)]
         for name in names:
             time.sleep(PING_PAUSE)
@@ -179,8 +178,8 @@ class Demo:
             self.wait_for([name])
         return [self.work.waited[name] for name in names]
 
-    def mistakes(self, names: Sequence[str]) -> list[str]:
-        """What is not as it must be, when the worker has ended; nothing, if all is well."""
+    def verify(self, names: Sequence[str]) -> list[str]:
+        """Return the differences from the expected results, after the worker has stopped."""
         expected = Report(
             claimed=len(names) + ATTEMPTS + PINGS,
             acked=len(names) + PINGS,
