@@ -1,4 +1,4 @@
-"""Measure side by side: `make bench`, `python -m bench.run --only sustained --repeat 5`."""
+"""Run benchmarks and update docs/performance.md."""
 
 from __future__ import annotations
 
@@ -12,32 +12,36 @@ from datetime import UTC, datetime
 
 from bench.harness.result import Result, Run, path
 from bench.harness.scenario import Scenario, Size
-from bench.harness.server import Server
-from bench.report.page import PAGE, RESULTS, told, write
-from bench.scenarios import SCENARIOS
+from bench.harness.server import ROOT, Server
+from bench.report import medians
+from bench.report.page import LABELS, MEDIANS, PAGE, write
+from bench.report.plot import plot_time_series
+from bench.scenarios import SCENARIOS, TIME_SERIES
+
+RESULTS = ROOT / "bench" / "results"
 
 
 def main() -> int:
-    """Measure, print, save each result as soon as it is there, write the page."""
+    """Run the selected scenarios and return the number that failed."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", action="append", default=[], help="whose name contains this")
-    parser.add_argument("--long", action="store_true", help="those too that take ten minutes each")
-    parser.add_argument("--missing", action="store_true", help="those that have no result yet")
-    parser.add_argument("--repeat", type=int, default=3, help="rounds")
-    parser.add_argument("--seconds", type=int, default=5, help="of a run, where it is free")
-    parser.add_argument("--quick", action="store_true", help="see that all works; no figures")
-    parser.add_argument("--list", action="store_true", help="name the scenarios and end")
+    parser.add_argument("--only", action="append", default=[], help="select by part of the name")
+    parser.add_argument("--long", action="store_true", help="include the ten-minute scenarios")
+    parser.add_argument("--missing", action="store_true", help="skip those in bench/results")
+    parser.add_argument("--repeat", type=int, default=3, help="number of rounds")
+    parser.add_argument("--seconds", type=int, default=5, help="default duration of a run")
+    parser.add_argument("--quick", action="store_true", help="short runs; docs are not updated")
+    parser.add_argument("--list", action="store_true", help="list the scenarios and exit")
     options = parser.parse_args()
     if options.list:
         for scenario in SCENARIOS:
             print(f"{scenario.name}{' (long)' if scenario.long else ''}")
         return 0
-    folder, page = RESULTS, PAGE
+    folder, published, page = RESULTS, MEDIANS, PAGE
     size, repeat = Size(options.seconds), options.repeat
     if options.quick:
         folder = RESULTS / "quick"
-        page = folder / "performance.md"
-        size, repeat = Size(seconds=1, part=0.1), 1
+        published, page = folder / MEDIANS.name, folder / PAGE.name
+        size, repeat = Size(seconds=1, scale=0.1), 1
     chosen = [
         scenario
         for scenario in SCENARIOS
@@ -47,14 +51,18 @@ def main() -> int:
     if options.missing:
         chosen = [one for one in chosen if not path(folder, one.name).exists()]
     if not chosen:
-        parser.error("no such scenario: see --list")
+        parser.error("no scenario selected; see --list")
     command = f'make bench ARGS="{shlex.join(sys.argv[1:])}"' if sys.argv[1:] else "make bench"
     failed: list[str] = []
     with Server.embedded() as server:
-        facts = {**server.about(), "CPUs": str(len(os.sched_getaffinity(0)))}
-        for place, scenario in enumerate(chosen, 1):
+        environment = {
+            "schema release": max(ROOT.glob("migrations/releases/[0-9]*")).name,
+            "CPUs": str(len(os.sched_getaffinity(0))),
+            **server.about(),
+        }
+        for index, scenario in enumerate(chosen, 1):
             began = time.monotonic()
-            print(f"[{place}/{len(chosen)}] {scenario.name}", flush=True)
+            print(f"[{index}/{len(chosen)}] {scenario.name}", flush=True)
             try:
                 runs = measure(server, scenario, size, min(repeat, scenario.repeat or repeat))
             except Exception:
@@ -62,25 +70,44 @@ def main() -> int:
                 traceback.print_exc()
                 continue
             date = datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC")
-            result = Result(scenario.name, date, command, facts, runs)
+            result = Result(scenario.name, date, command, environment, runs)
             result.save(folder)
-            print(
-                f"{told(scenario, result)}\n  took {time.monotonic() - began:.0f} s\n", flush=True
-            )
-    write(folder, page)
+            medians.update(published, scenario, result)
+            write(published, page)
+            if scenario in TIME_SERIES:
+                plot_time_series(result, path(folder, scenario.name).with_suffix(".png"))
+            print(describe(scenario, result))
+            print(f"  took {time.monotonic() - began:.0f} s; updated {page}\n", flush=True)
     if failed:
         print(f"failed: {'; '.join(failed)}")
     return len(failed)
 
 
 def measure(server: Server, scenario: Scenario, size: Size, repeat: int) -> dict[str, list[Run]]:
-    """All rounds; in each, the contenders take turns."""
+    """Run all rounds and return the runs by contender."""
     runs: dict[str, list[Run]] = {}
     for number in range(repeat):
         for contender, run in scenario.round(server, size, number).items():
             runs.setdefault(contender, []).append(run)
         print(f"  round {number + 1} of {repeat} is done", flush=True)
     return runs
+
+
+def describe(scenario: Scenario, result: Result) -> str:
+    """Return the medians and the status of each target, for the terminal."""
+    lines = [f"  {scenario.about}."]
+    for contender, row in medians.summarize(scenario, result)["rows"].items():
+        values = "; ".join(f"{LABELS[figure]} {value}" for figure, value in row.items())
+        lines.append(f"  {contender}: {values}")
+    for target in scenario.targets:
+        if not target.measured(result):
+            continue
+        name = f"{target.contender} / {target.against}" if target.against else target.contender
+        bound = f"{'at most' if target.at_most else 'at least'} {target.bound:g}"
+        status = "met" if target.reached(result) else "MISSED"
+        value = f"{LABELS[target.figure]} {target.value(result):.2f}"
+        lines.append(f"  {name}: {value}; target {bound}: {status}")
+    return "\n".join(lines)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""Sessions that claim and ack flat out, and note each cycle.
+"""Sessions that claim and ack continuously and record each cycle.
 
-They speak to libpq, which lets other threads run meanwhile, so that little of Python is measured.
+They call libpq directly, which releases the GIL and keeps Python's overhead low.
 """
 
 from __future__ import annotations
@@ -19,25 +19,25 @@ from bench.harness.server import Connection, Server
 
 
 class Prepared:
-    """A prepared statement of a session; it answers one row of text."""
+    """A prepared statement with text parameters and results."""
 
     def __init__(self, conn: Connection, name: str, statement: str) -> None:
         self._conn = conn.pgconn
         self._name = name.encode()
         statement = positional(statement)
         _check(self._conn.prepare(self._name, statement.encode()))
-        self.takes = sum(f"${i}" in statement for i in (1, 2))
+        self.parameter_count = sum(f"${i}" in statement for i in (1, 2))
 
     def __call__(self, *values: bytes) -> tuple[bytes, ...]:
-        """Run it; the answer is its first row."""
-        answer = _check(self._conn.exec_prepared(self._name, values[: self.takes]))
-        if not answer.ntuples:
+        """Execute the statement and return its first row."""
+        result = _check(self._conn.exec_prepared(self._name, values[: self.parameter_count]))
+        if not result.ntuples:
             return ()
-        return tuple(answer.get_value(0, i) or b"" for i in range(answer.nfields))
+        return tuple(result.get_value(0, i) or b"" for i in range(result.nfields))
 
 
 class Claimer:
-    """One session with its plans, and what it did: when, how long claim took, how many jobs."""
+    """A session that records the end time, claim duration and job count of each cycle."""
 
     def __init__(self, server: Server, contender: Contender, n: int) -> None:
         self._contender = contender
@@ -48,18 +48,18 @@ class Claimer:
         self.jobs = array("d")
 
     def connect(self, server: Server) -> None:
-        """Begin a session."""
+        """Connect and prepare the statements."""
         self._conn = server.connect()
         self._claim = Prepared(self._conn, "claim", sized(self._contender.claim, self._n))
         self._claim_one = Prepared(self._conn, "claim_one", sized(self._contender.claim, 1))
         self._ack = Prepared(self._conn, "ack", self._contender.ack)
 
     def claim(self) -> bytes:
-        """Claim and leave it at that; the answer is the ids."""
+        """Claim jobs without acking them, and return their ids."""
         return self._claim()[0]
 
     def cycle(self, *, one: bool = False) -> None:
-        """Claim, fetch, ack; one job, if so said."""
+        """Claim and ack a batch, or a single job if `one` is true."""
         began = time.perf_counter()
         ids, tokens, _ = self._claim_one() if one else self._claim()
         claimed = time.perf_counter()
@@ -70,8 +70,8 @@ class Claimer:
         self.claim_ms.append((claimed - began) * 1000)
         self.jobs.append(count)
 
-    def forget(self) -> None:
-        """Start noting anew."""
+    def reset(self) -> None:
+        """Discard the recorded cycles."""
         del self.ended[:], self.claim_ms[:], self.jobs[:]
 
     def close(self) -> None:
@@ -79,25 +79,25 @@ class Claimer:
         self._conn.close()
 
 
-class Crew:
-    """Claimers and others, each in a thread of its own until the work is over."""
+class ClaimerPool:
+    """Runs each claimer and auxiliary task in its own thread."""
 
     def __init__(self, claimers: list[Claimer]) -> None:
         self.claimers = claimers
-        self._over = threading.Event()
+        self._stop = threading.Event()
         self._threads = ThreadPoolExecutor(len(claimers) + 2)
         self._running: list[Future[None]] = []
         self.began = time.perf_counter()
 
-    def start(self, *others: Callable[[threading.Event], None]) -> None:
-        """Begin, and take the time from now on. The others stop at the event."""
+    def start(self, *tasks: Callable[[threading.Event], None]) -> None:
+        """Start the clock and the threads. Each task must return when its event is set."""
         self.began = time.perf_counter()
-        for work in (*(self._repeat(claimer) for claimer in self.claimers), *others):
-            self._running.append(self._threads.submit(work, self._over))
+        for work in (*(self._repeat(claimer) for claimer in self.claimers), *tasks):
+            self._running.append(self._threads.submit(work, self._stop))
 
-    def watch(self, until: Callable[[], object], patience: float) -> None:
-        """Sleep until something is true or the time is over; raise what a thread has raised."""
-        ends = time.perf_counter() + patience
+    def watch(self, until: Callable[[], object], timeout: float) -> None:
+        """Wait for the condition or the timeout. Re-raise any thread's exception."""
+        ends = time.perf_counter() + timeout
         while not until() and time.perf_counter() < ends:
             for future in self._running:
                 if future.done():
@@ -105,8 +105,8 @@ class Crew:
             time.sleep(0.005)
 
     def stop(self) -> None:
-        """Let everyone finish; raise what a thread has raised."""
-        self._over.set()
+        """Stop the threads and close the sessions. Re-raise any thread's exception."""
+        self._stop.set()
         self._threads.shutdown()
         for claimer in self.claimers:
             claimer.close()
@@ -114,20 +114,22 @@ class Crew:
             future.result()
 
     def cycles(self) -> list[tuple[float, float, float]]:
-        """All cycles: seconds since the start at which they ended, ms of the claim, jobs."""
-        ones = (zip(c.ended, c.claim_ms, c.jobs, strict=True) for c in self.claimers)
-        return sorted((at - self.began, ms, jobs) for at, ms, jobs in chain.from_iterable(ones))
+        """Return (end in seconds since the start, claim duration in ms, jobs) per cycle."""
+        per_claimer = (zip(c.ended, c.claim_ms, c.jobs, strict=True) for c in self.claimers)
+        return sorted(
+            (at - self.began, ms, jobs) for at, ms, jobs in chain.from_iterable(per_claimer)
+        )
 
     @staticmethod
     def _repeat(claimer: Claimer) -> Callable[[threading.Event], None]:
-        def work(over: threading.Event) -> None:
-            while not over.is_set():
+        def work(stop: threading.Event) -> None:
+            while not stop.is_set():
                 claimer.cycle()
 
         return work
 
 
-def _check(answer: pq.abc.PGresult) -> pq.abc.PGresult:
-    if answer.status not in (pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK):
-        raise RuntimeError(answer.error_message.decode())
-    return answer
+def _check(result: pq.abc.PGresult) -> pq.abc.PGresult:
+    if result.status not in (pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK):
+        raise RuntimeError(result.error_message.decode())
+    return result

@@ -1,7 +1,7 @@
-"""What each contender does, as SQL.
+"""The SQL of the three queues that are compared.
 
-In statements `:n` is the batch size, `:ids` and `:tokens` what a claim has answered; pgbench knows
-such variables, and `positional` writes them as libpq wants them.
+Statements use pgbench variables: `:n` is the batch size, and `:ids` and `:tokens` come from the
+preceding claim. `positional` converts them to libpq parameters.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ LANE = (1 << 16) + 32768
 
 @dataclass(frozen=True)
 class Contender:
-    """A queue: how it is made and filled, and the statements that use it."""
+    """The statements that create, fill and use a queue."""
 
     name: str
     setup: str
@@ -28,14 +28,14 @@ class Contender:
     """Claims up to :n jobs and fetches them: one row with ids, tokens and payloads."""
     ack: str
     claim_one: str
-    """As somebody would write it who takes one job at a time: id, payload, perhaps token."""
+    """Claims one job without arrays. Returns its id, payload and any token."""
     ack_one: str
     unclaimed: str
-    """How many of the jobs %s nobody has claimed."""
+    """Counts the unclaimed jobs among the ids %s."""
     table: str
 
     def script(self, *parts: str, n: int) -> str:
-        """The statements of these names, in turn, for pgbench."""
+        """Return a pgbench script of the named statements."""
         script = ""
         for part in parts:
             one = f"{part}_one" if n == 1 and part in ("claim", "ack") else part
@@ -45,30 +45,30 @@ class Contender:
 
 
 def sized(statement: str, n: int) -> str:
-    """The statement with its :n written out: with LIMIT $1 the planner would have to guess."""
+    """Replace :n with a literal, because the planner has to guess at LIMIT $1."""
     return re.sub(r":n\b", str(n), statement)
 
 
 def positional(statement: str) -> str:
-    """The statement with $1, $2 for its variables, in order of appearance."""
+    """Replace the variables with $1, $2, … in order of appearance."""
     names: list[str] = []
 
-    def place(found: re.Match[str]) -> str:
+    def placeholder(found: re.Match[str]) -> str:
         if found[1] not in names:
             names.append(found[1])
         return f"${names.index(found[1]) + 1}"
 
-    return re.sub(r"(?<!:):([a-z]+)", place, statement)
+    return re.sub(r"(?<!:):([a-z]+)", placeholder, statement)
 
 
-# Filled by a bare INSERT, as the floor is: what is measured begins after that.
+# Loading is not measured, so it bypasses enqueue.
 JOBS = f"""
 insert into pgq_sql.job (lane_id, run_at, enqueued_at, settings, payload)
 select {LANE}, now(), now(), 1, {PAYLOAD} from generate_series(1, %s)
 """
 
 OURS = Contender(
-    "ours",
+    "pgq_sql",
     setup="select pgq_sql.create_queue('bench')",
     fill=JOBS,
     enqueue=f"select job_id from pgq_sql.enqueue('bench', {PAYLOAD})",
@@ -143,7 +143,7 @@ returning id, payload
     table="plain",
 )
 
-# Jobs are claimed by ranges of ids, to each client its own: no search, no lock, no fence.
+# Each claim takes its own range of ids, so it needs no search, SKIP LOCKED or token check.
 FLOOR = Contender(
     "floor",
     setup="select pgq_sql.create_queue('bench'); create sequence floor_next;",
@@ -160,8 +160,8 @@ select {LANE}, now(), now(), 1, {PAYLOAD} from generate_series(1, :n::integer) r
 with claimed as (
   update pgq_sql.job
   set token = token + 1, attempt = attempt + 1, lease_until = now() + '30 s', worker = 'w'
-  from (select (nextval('floor_next') - 1) * :n as first) turn
-  where id > turn.first and id <= turn.first + :n
+  from (select (nextval('floor_next') - 1) * :n as first) batch
+  where id > batch.first and id <= batch.first + :n
   returning id, payload)
 select coalesce(array_agg(id), '{}') as ids, '{}'::bigint[] as tokens,
   array_agg(payload) as payloads

@@ -1,4 +1,4 @@
-"""What a scenario gave, and whether that is what was aimed at."""
+"""Raw results, and the targets that the terminal output compares them with."""
 
 from __future__ import annotations
 
@@ -14,71 +14,62 @@ class Run:
 
     figures: dict[str, float]
     series: dict[str, list[float]] = field(default_factory=dict)
-    """A figure for each second."""
+    """Values over the course of the run, by name."""
 
 
 @dataclass(frozen=True)
 class Result:
-    """All runs of a scenario, by contender, and how they were made."""
+    """All runs of a scenario by contender, with the command and environment."""
 
     scenario: str
     date: str
     command: str
     server: dict[str, str]
-    """Version, settings, and the machine's processors."""
+    """Server version and settings, schema release and CPU count."""
     runs: dict[str, list[Run]]
 
     def median(self, contender: str, figure: str) -> float:
-        """Of all the contender's runs."""
+        """Return the median over the contender's runs."""
         return statistics.median(run.figures[figure] for run in self.runs[contender])
 
     def has(self, contender: str, figure: str) -> bool:
-        """Whether the contender was measured, and has the figure."""
+        """Return true if every run of the contender has the figure."""
         return all(figure in run.figures for run in self.runs.get(contender, [Run({})]))
 
     def save(self, folder: Path) -> None:
-        """Write it, in place of an older one."""
+        """Write the result to the folder, replacing any earlier one."""
         folder.mkdir(parents=True, exist_ok=True)
         path(folder, self.scenario).write_text(json.dumps(asdict(self), indent=1) + "\n")
 
-    @classmethod
-    def load(cls, folder: Path, scenario: str) -> Result | None:
-        """Read the one in the folder, if there is one."""
-        if not path(folder, scenario).exists():
-            return None
-        stored = json.loads(path(folder, scenario).read_text())
-        runs = {k: [Run(**run) for run in runs] for k, runs in stored.pop("runs").items()}
-        return cls(**stored, runs=runs)
-
 
 @dataclass(frozen=True)
-class Aim:
-    """A figure of one contender, as such or divided by another's, and its bound."""
+class Target:
+    """A bound on a contender's figure, or on its ratio to another contender's."""
 
     figure: str
     bound: float
     against: str = ""
-    contender: str = "ours"
+    contender: str = "pgq_sql"
     at_most: bool = False
 
     def value(self, result: Result) -> float:
-        """What was reached."""
+        """Return the measured value or ratio."""
         value = result.median(self.contender, self.figure)
         return value / result.median(self.against, self.figure) if self.against else value
 
     def measured(self, result: Result) -> bool:
-        """Whether there is all that it compares: some contenders are not installed everywhere."""
+        """Return false if a contender is missing, for example because it is not installed."""
         return all(
             result.has(contender, self.figure)
             for contender in (self.contender, self.against or self.contender)
         )
 
     def reached(self, result: Result) -> bool:
-        """Whether it was."""
+        """Return true if the value is within the bound."""
         value = self.value(result)
         return value <= self.bound if self.at_most else value >= self.bound
 
 
 def path(folder: Path, scenario: str) -> Path:
-    """The file of a scenario."""
+    """Return the path of a scenario's raw result."""
     return folder / f"{''.join(c if c.isalnum() else '-' for c in scenario)}.json"

@@ -1,38 +1,38 @@
-"""What all scenarios have in common."""
+"""The base class of all scenarios."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 
-from bench.harness.result import Aim, Run
+from bench.harness.result import Target, Run
 from bench.harness.server import Server
 
 
 @dataclass(frozen=True)
 class Size:
-    """How long and how much."""
+    """The duration and scale of a run."""
 
     seconds: float = 5
-    """Of a run, where the scenario does not say otherwise."""
-    part: float = 1
-    """Of the jobs and the times that scenarios name."""
+    """Duration of a run, unless the scenario has its own."""
+    scale: float = 1
+    """Factor applied to the scenario's own job counts and durations."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Scenario(ABC):
-    """A kind of measurement. Each round is a run of each contender, side by side."""
+    """A measurement. Each round runs every contender once."""
 
     name: str
     about: str
-    """What is done, in a line."""
+    """The description in the report."""
     figures: tuple[str, ...]
-    """Those to show."""
-    aims: tuple[Aim, ...] = ()
+    """The figures to report."""
+    targets: tuple[Target, ...] = ()
     long: bool = False
-    """Takes so long that it is measured only when named."""
+    """If true, the scenario runs only with --long or --only."""
     repeat: int = 0
-    """At most so many rounds, if not 0."""
+    """Maximum number of rounds; 0 means no limit."""
 
     @abstractmethod
     def round(self, server: Server, size: Size, number: int, /) -> dict[str, Run]:

@@ -1,7 +1,7 @@
-"""One worker in a process of its own: `worker_main.py NAME DSN JOBS`.
+"""Run one worker: `worker_main.py NAME DSN JOBS`.
 
-Its handlers do nothing but count. For the first and the last of so many jobs, or for each where
-JOBS is 0, it writes the time of the call, and the processor time that the process has used.
+Handlers only count their calls. For the first and last of JOBS calls, or every call if JOBS is 0,
+the process prints the monotonic time and its CPU time.
 """
 
 from __future__ import annotations
@@ -19,26 +19,26 @@ import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
 BARE_BATCH = 1000
-"""Of 100, 300, 1000 and 3000 the fastest."""
+"""The fastest of 100, 300, 1000 and 3000."""
 HANDLER_BATCH = 100
 CONCURRENCY = 30
-"""Of procrastinate, as its documentation shows; neither 4 nor 100 is faster."""
+"""The value in procrastinate's documentation; neither 4 nor 100 is faster."""
 
 Call = Callable[[], None]
 
 
-class Tally:
-    """Counts calls, also those from several threads."""
+class CallCounter:
+    """A thread-safe counter that reports selected handler calls."""
 
     def __init__(self, jobs: int) -> None:
-        self._told = {0, jobs - 1}
+        self._reported = {0, jobs - 1}
         self._every = jobs == 0
         self._count = itertools.count()
 
     def __call__(self) -> None:
-        """Count one."""
-        if next(self._count) in self._told or self._every:
-            # In one call: lines of threads must not mix.
+        """Count one call."""
+        if next(self._count) in self._reported or self._every:
+            # A single write keeps lines of different threads from interleaving.
             os.write(1, f"{time.monotonic()} {time.process_time()}\n".encode())
 
 
@@ -50,12 +50,12 @@ def bare(dsn: str, call: Call) -> None:
         while jobs := conn.execute(claim.encode(), binary=True).fetchall():
             for _ in jobs:
                 call()
-            ends = [job[0] for job in jobs], [job[1] for job in jobs]
-            conn.execute(ack, ends, binary=True).fetchall()
+            claims = [job[0] for job in jobs], [job[1] for job in jobs]
+            conn.execute(ack, claims, binary=True).fetchall()
 
 
 def bare_listener(dsn: str, call: Call) -> None:
-    """The least that LISTEN can do: for each notification, look."""
+    """Run a minimal LISTEN loop that reads the table after each notification."""
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute("listen bare")
         while True:
@@ -66,8 +66,8 @@ def bare_listener(dsn: str, call: Call) -> None:
                 pass
 
 
-def ours(dsn: str, call: Call) -> None:
-    """An AsyncWorker as it comes."""
+def async_worker(dsn: str, call: Call) -> None:
+    """Run an AsyncWorker with default settings."""
     from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker
 
     async def handler(_job: AsyncRunningJob) -> None:
@@ -80,8 +80,8 @@ def ours(dsn: str, call: Call) -> None:
     asyncio.run(run())
 
 
-def ours_batches(dsn: str, call: Call) -> None:
-    """The same with a handler that takes batches."""
+def batch_worker(dsn: str, call: Call) -> None:
+    """Run an AsyncWorker with a batch handler."""
     from pgq_sql import AsyncBatch, AsyncClient, AsyncWorker, BatchConsumer
 
     async def handler(batch: AsyncBatch) -> None:
@@ -96,8 +96,8 @@ def ours_batches(dsn: str, call: Call) -> None:
     asyncio.run(run())
 
 
-def ours_threads(dsn: str, call: Call) -> None:
-    """A Worker as it comes."""
+def thread_worker(dsn: str, call: Call) -> None:
+    """Run a Worker with default settings."""
     from pgq_sql import Client, RunningJob, Worker
 
     def handler(_job: RunningJob) -> None:
@@ -108,13 +108,13 @@ def ours_threads(dsn: str, call: Call) -> None:
 
 
 def pgqueuer(dsn: str, call: Call, *, managers: int, batch_size: int) -> None:
-    """The driver and the loop that its documentation calls the fastest."""
+    """Run pgqueuer with the driver and event loop that it documents as fastest."""
     import asyncpg
     import uvloop
     from pgqueuer import PgQueuer
     from pgqueuer.models import Job
 
-    # The one form of connection string that asyncpg reads.
+    # asyncpg accepts only URIs.
     uri = f"postgresql://?{urlencode(conninfo_to_dict(dsn))}"
 
     async def handler(_job: Job) -> None:
@@ -132,7 +132,7 @@ def pgqueuer(dsn: str, call: Call, *, managers: int, batch_size: int) -> None:
 
 
 def procrastinate(dsn: str, call: Call) -> None:
-    """An async task; finished jobs are deleted, which costs less than keeping them."""
+    """Run procrastinate. It deletes finished jobs, which is faster than keeping them."""
     import uvloop
     from procrastinate import App, PsycopgConnector
 
@@ -152,12 +152,12 @@ def procrastinate(dsn: str, call: Call) -> None:
 WORKERS: dict[str, Callable[[str, Call], None]] = {
     "bare": bare,
     "bare listener": bare_listener,
-    "ours": ours,
-    "ours, batches": ours_batches,
-    "ours, threads": ours_threads,
-    # As in its own benchmark.
+    "async": async_worker,
+    "batches": batch_worker,
+    "threads": thread_worker,
+    # The settings of pgqueuer's own benchmark.
     "pgqueuer": partial(pgqueuer, managers=5, batch_size=10),
-    # Of 1 to 8 managers and batches of 10 to 2,000 the fastest.
+    # The fastest combination of 1 to 8 managers and batches of 10 to 2,000.
     "pgqueuer, tuned": partial(pgqueuer, managers=2, batch_size=1000),
     "pgqueuer, one": partial(pgqueuer, managers=1, batch_size=10),
     "procrastinate": procrastinate,
@@ -166,4 +166,4 @@ WORKERS: dict[str, Callable[[str, Call], None]] = {
 
 if __name__ == "__main__":
     name, dsn, jobs = sys.argv[1:]
-    WORKERS[name](dsn, Tally(int(jobs)))
+    WORKERS[name](dsn, CallCounter(int(jobs)))

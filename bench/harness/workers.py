@@ -1,6 +1,6 @@
-"""Workers to measure: how their queues are made and filled, and how one is run.
+"""The workers that are compared, their queues, and control of their processes.
 
-Each runs in a process of its own (worker_main.py) and on a database of its own.
+Each worker has its own process (worker_main.py) and database.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from typing import IO
 from bench.harness.contenders import OURS, PAYLOAD
 
 PROGRAM = Path(__file__).with_name("worker_main.py")
-PATIENCE = 60.0
-"""Seconds in which a worker must show that it does something."""
+TIMEOUT = 60.0
+"""Seconds to wait for a worker to make progress."""
 
 
 @dataclass(frozen=True)
@@ -34,72 +34,72 @@ class Subject:
     schema: Callable[[], str] = lambda: OURS.setup
     fill: str = OURS.fill
     table: str = OURS.table
-    """What is done is deleted from it."""
+    """The job table, from which the worker deletes finished jobs."""
     needs: tuple[str, ...] = ()
-    """Packages that are not ours."""
+    """Required third-party packages."""
 
     @property
     def setup(self) -> str:
-        """Makes the queue."""
+        """The SQL that creates the queue."""
         return self.schema()
 
     @property
     def installed(self) -> bool:
-        """Whether it can be run here."""
+        """True if the required packages are installed."""
         return all(map(importlib.util.find_spec, self.needs))
 
 
 class Running:
-    """A worker that runs."""
+    """A running worker process."""
 
     def __init__(self, name: str, process: subprocess.Popen[str], errors: IO[str]) -> None:
         self.pid = process.pid
         self._name = name
         self._lines = process.stdout
         self._errors = errors
-        self._told: SimpleQueue[str] = SimpleQueue()
+        self._reports: SimpleQueue[str] = SimpleQueue()
 
-    def told(self, patience: float = PATIENCE) -> tuple[float, float]:
-        """When a handler was called, on the monotonic clock, and the processor time until then."""
+    def next_call(self, timeout: float = TIMEOUT) -> tuple[float, float]:
+        """Return the monotonic time and process CPU time of the next reported handler call."""
         try:
-            line = self._told.get(timeout=patience)
+            line = self._reports.get(timeout=timeout)
         except Empty:
-            raise RuntimeError(f"{self._name}: no job for {patience:.0f} s") from None
+            raise RuntimeError(f"{self._name}: no job for {timeout:.0f} s") from None
         if not line:
             self._errors.seek(0)
-            raise RuntimeError(f"{self._name} has ended:\n{self._errors.read()}")
-        called, worked = line.split()
-        return float(called), float(worked)
+            raise RuntimeError(f"{self._name} exited:\n{self._errors.read()}")
+        called, cpu_seconds = line.split()
+        return float(called), float(cpu_seconds)
 
     def listen(self) -> None:
-        """Hear what it writes, until it ends."""
+        """Read the process's output until it exits."""
         for line in self._lines or ():
-            self._told.put(line)
-        self._told.put("")
+            self._reports.put(line)
+        self._reports.put("")
 
 
 @contextmanager
 def running(subject: Subject, dsn: str, jobs: int) -> Iterator[Running]:
-    """Run it; its handlers tell of the first and the last of so many jobs, or of each if 0."""
+    """Run a worker that reports the first and last of `jobs` calls, or every call if 0."""
     command = [sys.executable, str(PROGRAM), subject.worker, dsn, str(jobs)]
     with (
-        # A file: a pipe that nobody reads could fill up.
+        # An unread pipe could fill up and block the worker.
         tempfile.TemporaryFile("w+") as errors,
         subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as process,
     ):
         worker = Running(subject.name, process, errors)
-        ear = threading.Thread(target=worker.listen, daemon=True)
-        ear.start()
+        reader = threading.Thread(target=worker.listen, daemon=True)
+        reader.start()
         try:
             yield worker
         finally:
             process.terminate()
-            ear.join(PATIENCE)
-            process.kill()  # if it did not end
+            reader.join(TIMEOUT)
+            process.kill()  # in case it ignored SIGTERM
 
 
 def _pgqueuer_schema() -> str:
-    # The autovacuum settings are on its checklist for throughput. Durable, as all others are.
+    # pgqueuer recommends these autovacuum settings. Its tables are logged, like all others here.
     from pgqueuer.adapters.persistence.qb import QueryBuilderEnvironment
 
     queries = QueryBuilderEnvironment()
@@ -122,14 +122,14 @@ LISTENER = Subject(
     ),
     table="bare",
 )
-ASYNC = Subject("ours", "ours")
-BATCHES = Subject("ours, batch handler", "ours, batches")
-THREADS = Subject("ours, Worker", "ours, threads")
+ASYNC = Subject("AsyncWorker", "async")
+BATCHES = Subject("AsyncWorker, batch handler", "batches")
+THREADS = Subject("Worker", "threads")
 PGQUEUER = Subject(
     "pgqueuer",
     "pgqueuer",
     schema=_pgqueuer_schema,
-    # It logs each job that is enqueued.
+    # pgqueuer's enqueue also writes a log row.
     fill=f"""
 with new as (
   insert into pgqueuer (priority, entrypoint, payload, status)

@@ -1,8 +1,8 @@
-"""What is measured, and what is to be reached."""
+"""The list of scenarios and their targets."""
 
 from __future__ import annotations
 
-from bench.harness.result import Aim
+from bench.harness.result import Target
 from bench.harness.scenario import Scenario
 from bench.harness.workers import (
     ASYNC,
@@ -23,41 +23,44 @@ from bench.scenarios.ordered import Case, Drained, Limited, Load, OneByOne
 from bench.scenarios.pickup import Pickup
 from bench.scenarios.sessions import Sessions
 from bench.scenarios.table_contents import ORDERS, Content, Contents, Statistics
-from bench.scenarios.throughput import Steady
-from bench.scenarios.time_series import Course
+from bench.scenarios.throughput import Throughput
+from bench.scenarios.time_series import TimeSeries
 
 RATE = "jobs_per_second"
 COSTS = (RATE, "cpu_us", "wal_bytes", "wal_records", "wal_pages", "commits", "hot_share")
 
 
-def aims(plain: float = 0, floor: float = 0, figure: str = RATE) -> tuple[Aim, ...]:
-    """At least so many times what the others do."""
+def targets(plain: float = 0, floor: float = 0, figure: str = RATE) -> tuple[Target, ...]:
+    """Return minimum ratios to the plain queue and to the floor."""
     return tuple(
-        Aim(figure, bound, against=against)
+        Target(figure, bound, against=against)
         for against, bound in (("plain", plain), ("floor", floor))
         if bound
     )
 
 
-LIFE = (
-    *(Aim(figure, 0.65, against="plain", at_most=True) for figure in ("wal_bytes", "wal_records")),
-    Aim("hot_share", 0.995),
+LIFECYCLE_TARGETS = (
+    *(
+        Target(figure, 0.65, against="plain", at_most=True)
+        for figure in ("wal_bytes", "wal_records")
+    ),
+    Target("hot_share", 0.995),
 )
 
-STEADY = (
-    Steady(
+THROUGHPUT = (
+    Throughput(
         name="claim+ack, batches of 100",
-        about="2 sessions, a backlog of two million",
+        about="Two sessions consume a backlog of 2,000,000 jobs",
         parts=("claim", "ack"),
         clients=2,
         n=100,
         backlog=2_000_000,
         figures=COSTS,
-        aims=aims(plain=1.2, floor=0.75),
+        targets=targets(plain=1.2, floor=0.75),
     ),
-    Steady(
+    Throughput(
         name="claim+ack, batches of 10",
-        about="2 sessions, a backlog of 800,000",
+        about="Two sessions consume a backlog of 800,000 jobs",
         parts=("claim", "ack"),
         clients=2,
         n=10,
@@ -65,103 +68,110 @@ STEADY = (
         figures=COSTS,
     ),
     *(
-        Steady(
+        Throughput(
             name=f"claim+ack, one at a time, {clients} client{'s' if clients > 1 else ''}",
-            about="a backlog of 100,000",
+            about="The backlog is 100,000 jobs",
             parts=("claim", "ack"),
             clients=clients,
             backlog=100_000,
             figures=COSTS,
-            aims=aims(plain=1.1),
+            targets=targets(plain=1.1),
         )
         for clients in (1, 8)
     ),
-    Steady(
+    Throughput(
         name="enqueue, 1 client",
-        about="one job a call and transaction; nobody is idle",
+        about="Each transaction enqueues one job. No consumer is idle",
         parts=("enqueue",),
         clients=1,
         figures=(RATE, "cpu_us", "notifications"),
     ),
-    Steady(
+    Throughput(
         name="enqueue, 8 clients",
-        about="one job a call and transaction; nobody is idle; a session listens and counts",
+        about="Each transaction enqueues one job. No consumer is idle",
         parts=("enqueue",),
         clients=8,
         figures=(RATE, "cpu_us", "notifications"),
-        aims=(*aims(plain=0.9), Aim("notifications", 0, at_most=True)),
+        targets=(*targets(plain=0.9), Target("notifications", 0, at_most=True)),
     ),
-    Steady(
+    Throughput(
         name="enqueue_many of 100",
-        about="2 sessions",
+        about="Two sessions enqueue 100 jobs per call",
         parts=("enqueue_many",),
         clients=2,
         n=100,
-        aims=aims(plain=0.8),
+        targets=targets(plain=0.8),
     ),
-    Steady(
-        name="a job's life, batches of 100",
-        about="2 sessions enqueue, claim and ack in turn; a backlog of 1,000",
+    Throughput(
+        name="job lifecycle, batches of 100",
+        about="Two sessions repeat enqueue, claim and ack with a backlog of 1,000 jobs",
         parts=("enqueue_many", "claim", "ack"),
         clients=2,
         n=100,
         backlog=1_000,
         figures=COSTS,
-        aims=LIFE,
+        targets=LIFECYCLE_TARGETS,
     ),
-    Steady(
-        name="a job's life, one at a time",
-        about="2 sessions enqueue, claim and ack in turn; a backlog of 1,000",
+    Throughput(
+        name="job lifecycle, one at a time",
+        about="Two sessions repeat enqueue, claim and ack with a backlog of 1,000 jobs",
         parts=("enqueue", "claim", "ack"),
         clients=2,
         backlog=1_000,
         figures=COSTS,
-        aims=LIFE,
+        targets=LIFECYCLE_TARGETS,
     ),
-    Steady(
+    Throughput(
         name="claim+ack, sustained",
-        about="2 minutes, 2 sessions, batches of 100: enqueue, claim and ack in turn, a backlog of "
-        "100,000; the time of claim and ack alone counts",
+        about="Two sessions repeat enqueue, claim and ack for 2 minutes, in batches of 100, with "
+        "a backlog of 100,000 jobs",
         parts=("enqueue_many", "claim", "ack"),
         clients=2,
         n=100,
         backlog=100_000,
         seconds=120,
         figures=("claim_ack_per_second", *COSTS),
-        aims=aims(plain=1.5, figure="claim_ack_per_second"),
+        targets=targets(plain=1.5, figure="claim_ack_per_second"),
         long=True,
     ),
 )
 
-KEEPS_UP = Aim("input_kept", 0.95)
+KEEPS_UP = Target("input_kept", 0.95)
 
-COURSES = (
-    Course(name="nothing held", about="60 s, for comparison", held="nothing", repeat=1),
-    Course(
-        name="snapshot held",
-        about="60 s, read-only, REPEATABLE READ, from a fresh install on",
-        held="snapshot",
-        aims=(Aim("cycles_kept", 0.8), Aim("jobs_kept", 0.8)),
+TIME_SERIES = (
+    TimeSeries(
+        name="no open transaction",
+        about="For 60 s, 3,000 jobs/s arrive while two sessions claim batches of 10. "
+        "A cycle is one claim and, unless the claim is empty, one ack",
+        held="nothing",
+        repeat=1,
     ),
-    Course(
+    TimeSeries(
+        name="snapshot held",
+        about="3,000 jobs/s arrive for 60 s while a read-only REPEATABLE READ transaction stays "
+        "open",
+        held="snapshot",
+        targets=(Target("cycles_kept", 0.8), Target("jobs_kept", 0.8)),
+    ),
+    TimeSeries(
         name="snapshot held for ten minutes",
-        about="the same for longer",
+        about="3,000 jobs/s arrive for 10 minutes while a snapshot is held",
         held="snapshot",
         seconds=600,
         compared=False,
         repeat=1,
-        aims=(Aim("cycles_kept", 0.8), Aim("jobs_kept", 0.8)),
+        targets=(Target("cycles_kept", 0.8), Target("jobs_kept", 0.8)),
         long=True,
     ),
-    Course(
+    TimeSeries(
         name="writer idle in transaction",
-        about="60 s; it wrote into another table",
+        about="A transaction writes to another table and stays open for 60 s",
         held="writer",
-        aims=(Aim("cycles_kept", 0.6), Aim("jobs_kept", 0.6)),
+        targets=(Target("cycles_kept", 0.6), Target("jobs_kept", 0.6)),
     ),
-    Course(
+    TimeSeries(
         name="producer idle in transaction",
-        about="60 s after it enqueued into the same lane; then it commits",
+        about="A transaction enqueues into the same lane and commits after 60 s",
         held="producer",
         figures=(
             "cycles_first",
@@ -171,7 +181,7 @@ COURSES = (
             "backlog_end",
             "late_seconds",
         ),
-        aims=(KEEPS_UP, Aim("late_seconds", 3, at_most=True)),
+        targets=(KEEPS_UP, Target("late_seconds", 3, at_most=True)),
     ),
 )
 
@@ -182,18 +192,18 @@ MANY = (
     Content("100,000 at infinity", waiting=100_000),
     Content("20 priorities", priorities=20),
 )
-LOADED, *UNKNOWN = ORDERS
+ANALYZED, *STALE = ORDERS
 
-SHAPES = (
+TABLE_CONTENTS = (
     *(
         Contents(
-            name=f"content of the queue, batches of {n}",
-            about="2 sessions enqueue, claim and ack in turn, so that each content stays as it is; "
-            "the time of claim and ack alone counts; all but the first hold 1,000 ready jobs too",
+            name=f"queue contents, batches of {n}",
+            about="Two sessions enqueue as many jobs as they finish. Only claim and ack are "
+            "timed. Each queue has at least 1,000 ready jobs",
             contents=(FEW, *MANY),
             n=n,
-            aims=tuple(
-                Aim("claim_ack_per_second", 0.8, contender=one.name, against=FEW.name)
+            targets=tuple(
+                Target("claim_ack_per_second", 0.8, contender=one.name, against=FEW.name)
                 for one in MANY
             ),
         )
@@ -201,32 +211,34 @@ SHAPES = (
     ),
     Statistics(
         name="bulk load of 300,000",
-        about="2 sessions, batches of 10; no autovacuum, ANALYZE only where named; sessions opened "
-        "before the load have claimed eight times, so that their plans are cached",
-        aims=tuple(
-            Aim(figure, 0.8, contender=order, against=LOADED)
-            for order in UNKNOWN
+        about="Two sessions claim batches of 10 after a bulk load. Autovacuum is off, and ANALYZE "
+        "runs only where stated. Sessions opened before the load have cached their plans in "
+        "eight claims",
+        targets=tuple(
+            Target(figure, 0.8, contender=order, against=ANALYZED)
+            for order in STALE
             for figure in (RATE, "first_second")
         ),
     ),
 )
 
-WAKING = Latency(
+LATENCY = Latency(
     name="idle consumer, one job",
-    about="enqueue called to job in hand; bare is INSERT with NOTIFY, LISTEN, SELECT; in turn",
-    aims=(Aim("p50_ms", 2, against="bare", at_most=True),),
+    about="Time from the enqueue call until the consumer has the job. `bare` is an INSERT with "
+    "NOTIFY, followed by the listener's SELECT",
+    targets=(Target("p50_ms", 2, against="bare", at_most=True),),
 )
 
-CROWDS = tuple(
+MANY_SESSIONS = tuple(
     Sessions(
         name=f"100 sessions, batches of {n}",
-        about="claim and ack from one queue; a job claimed twice would end the run",
+        about="All sessions claim and ack from one queue. A duplicate claim fails the run",
         n=n,
         backlog=backlog,
-        aims=(
-            Aim(RATE, 0.7, contender="100 sessions", against="8 sessions"),
-            Aim("errors", 0, contender="100 sessions", at_most=True),
-            Aim("double_claims", 0, contender="100 sessions", at_most=True),
+        targets=(
+            Target(RATE, 0.7, contender="100 sessions", against="8 sessions"),
+            Target("errors", 0, contender="100 sessions", at_most=True),
+            Target("double_claims", 0, contender="100 sessions", at_most=True),
         ),
     )
     for n, backlog in ((1, 100_000), (10, 400_000))
@@ -234,20 +246,20 @@ CROWDS = tuple(
 
 DRAINING = Drain(
     name="worker, no-op handlers",
-    about="one process, 50,000 queued jobs; from the first handler called to the last job settled. "
-    "Bare is claim and ack of 1,000 in turn, one connection, no worker. Ours is AsyncWorker, and "
-    "Worker, as they come, on asyncio's own loop. pgqueuer 1.6: asyncpg, uvloop, its autovacuum "
-    "settings, 5 managers with batches of 10, as in its own benchmark; tuned: 2 managers with "
-    "batches of 1,000, the fastest found, for comparison: the aims are against what it documents. "
-    "procrastinate 3.10: uvloop, concurrency 30, jobs deleted when done; it gets 5,000 jobs. Both "
-    "are as durable as ours",
+    about="One process runs 50,000 queued jobs, timed from the first handler call to the last "
+    "ack. `bare` claims and acks batches of 1,000 on one connection without a worker. "
+    "AsyncWorker and Worker use their defaults, without uvloop. pgqueuer 1.6 uses asyncpg, "
+    "uvloop, its autovacuum settings and, as in its own benchmark, 5 managers with batches "
+    "of 10; `tuned` is the fastest setting found, 2 managers with batches of 1,000. "
+    "procrastinate 3.10 runs 5,000 jobs with uvloop and a concurrency of 30, and deletes "
+    "finished jobs. All have the same durability",
     subjects=(BARE, ASYNC, BATCHES, THREADS, PGQUEUER, PGQUEUER_TUNED, PROCRASTINATE),
     fewer=(PROCRASTINATE.name,),
-    aims=(
-        Aim(RATE, 0.5, against=BARE.name),
-        Aim(RATE, 20, against=PROCRASTINATE.name),
+    targets=(
+        Target(RATE, 0.5, contender=ASYNC.name, against=BARE.name),
+        Target(RATE, 20, contender=ASYNC.name, against=PROCRASTINATE.name),
         *(
-            Aim(RATE, bound, contender=one.name, against=PGQUEUER.name)
+            Target(RATE, bound, contender=one.name, against=PGQUEUER.name)
             for one, bound in ((ASYNC, 2), (BATCHES, 3))
         ),
     ),
@@ -255,22 +267,22 @@ DRAINING = Drain(
 
 ENQUEUEING = Enqueueing(
     name="enqueue through the client",
-    about="one job a call and transaction; bare is the same statement through psycopg, prepared "
-    "and in binary as the client's; in turn, 50 calls each",
-    aims=(
-        Aim(RATE, 0.8, against="bare"),
-        Aim(RATE, 0.8, contender="ours, async", against="bare, async"),
+    about="Each transaction enqueues one job. `bare` sends the client's prepared statement "
+    "directly through psycopg. Contenders alternate every 50 calls",
+    targets=(
+        Target(RATE, 0.8, contender="Client", against="bare"),
+        Target(RATE, 0.8, contender="AsyncClient", against="bare, async"),
     ),
 )
 
 PICKUP = Pickup(
     name="idle worker, one job",
-    about="enqueue called to handler begun, in another process; all wait at once, and get jobs in "
-    "turn. Bare is INSERT with NOTIFY, LISTEN, SELECT. Ours is AsyncWorker, and Worker, as they "
-    "come. pgqueuer 1.6: asyncpg, uvloop, one manager as it comes",
+    about="Time from the enqueue call until the handler starts in another process. `bare` is an "
+    "INSERT with NOTIFY, followed by the listener's SELECT. All workers use their defaults; "
+    "pgqueuer 1.6 has one manager, with asyncpg and uvloop",
     subjects=(LISTENER, ASYNC, THREADS, PGQUEUER_ONE),
-    aims=tuple(
-        Aim("p50_ms", bound, contender=one.name, against=other.name, at_most=True)
+    targets=tuple(
+        Target("p50_ms", bound, contender=one.name, against=other.name, at_most=True)
         for one in (ASYNC, THREADS)
         for other, bound in ((LISTENER, 2), (PGQUEUER_ONE, 1))
     ),
@@ -278,20 +290,20 @@ PICKUP = Pickup(
 
 MEMORY = Memory(
     name="memory of a worker, a million jobs",
-    about="no-op handlers; enqueued by another process in batches of 1,000, so that the backlog "
-    "stays below 11,000; means of a hundred samples or more of each tenth of the jobs",
+    about="Handlers do nothing. Another process enqueues batches of 1,000 and keeps the backlog "
+    "below 11,000. Each value is the mean of at least 100 samples",
     subjects=(ASYNC, THREADS),
-    aims=tuple(
-        Aim("rss_grown", 1.05, contender=one.name, at_most=True) for one in (ASYNC, THREADS)
+    targets=tuple(
+        Target("rss_grown", 1.05, contender=one.name, at_most=True) for one in (ASYNC, THREADS)
     ),
     long=True,
     repeat=1,
 )
 
-FREE, GROUPED = "no groups", "10,000 groups"
+UNGROUPED, GROUPED = "no groups", "10,000 groups"
 NO_TREE, TREE = "no tree", "a job with 10,000 children"
 
-PUT_ASIDE = """
+PARK_BACKLOG = """
 do $$
 begin
   while exists (select from pgq_sql.job where turn = 0) loop
@@ -304,12 +316,12 @@ ORDERED = (
     *(
         Drained(
             name=f"groups, limits and trees unused, batches of {n}",
-            about="2 sessions claim and ack jobs that have none of these, in a database where "
-            "another queue has 10,000 groups, a limit and a tree",
+            about="Two sessions claim and ack ordinary jobs, with and without another queue that "
+            "has 10,000 groups, a limit and a tree",
             cases=(
                 Case("alone", (Load(backlog),)),
                 Case(
-                    "beside them",
+                    "with the other queue",
                     (
                         "select pgq_sql.create_queue('others', max_running => 3)",
                         "select pgq_sql.enqueue('others')",
@@ -322,22 +334,21 @@ ORDERED = (
             clients=2,
             n=n,
             to_the_end=False,
-            aims=(Aim(RATE, 0.95, contender="beside them", against="alone"),),
+            targets=(Target(RATE, 0.95, contender="with the other queue", against="alone"),),
         )
         for n, backlog in ((1, 60_000), (10, 300_000))
     ),
     Drained(
         name="100,000 jobs behind two groups",
-        about="2 sessions claim and ack jobs without a group, in batches of 10, that came after "
-        "them; the first job of each group runs all the time, and claims have put the others "
-        "aside. None blocked: each group has that one alone",
+        about="Two sessions claim and ack ungrouped jobs in batches of 10. Two older groups each "
+        "have one running job, with or without a parked backlog",
         cases=tuple(
             Case(
                 name,
                 (
                     Load(blocked, groups=2),
                     "select count(*) from pgq_sql.claim('bench', 'w', 2, '1 hour')",
-                    PUT_ASIDE,
+                    PARK_BACKLOG,
                     Load(200_000),
                 ),
             )
@@ -346,54 +357,64 @@ ORDERED = (
         clients=2,
         n=10,
         to_the_end=False,
-        aims=(Aim(RATE, 0.9, contender="100,000 blocked", against="none blocked"),),
+        targets=(Target(RATE, 0.9, contender="100,000 blocked", against="none blocked"),),
     ),
     Drained(
         name="10,000 groups of 10 jobs",
-        about="8 sessions, batches of 10, until all is done; once more with each claim written "
-        "down, to see whether a job came before an elder of its group",
+        about="Eight sessions empty the queue in batches of 10. `checked` also logs each claim to "
+        "verify the order within groups",
         cases=(
-            Case(FREE, (Load(100_000),)),
+            Case(UNGROUPED, (Load(100_000),)),
             Case(GROUPED, (Load(100_000, groups=10_000),)),
-            Case("checked", (Load(100_000, groups=10_000),), written=True),
+            Case("checked", (Load(100_000, groups=10_000),), logged=True),
         ),
         clients=8,
         n=10,
-        aims=(
-            Aim(RATE, 0.5, contender=GROUPED, against=FREE),
-            Aim("violations", 0, contender="checked", at_most=True),
+        targets=(
+            Target(RATE, 0.5, contender=GROUPED, against=UNGROUPED),
+            Target("violations", 0, contender="checked", at_most=True),
         ),
     ),
     OneByOne(
         name="one group, job by job, snapshot held",
-        about="60 s: enqueue, claim and ack of one job after the other",
-        aims=(Aim("cycles_kept", 0.7),),
+        about="For 60 s, each cycle enqueues, claims and acks one job of the same group",
+        targets=(Target("cycles_kept", 0.7),),
     ),
     Drained(
         name="a tree of 10,000",
-        about="8 sessions, batches of 10, until all is done; a parent that ran more than once "
-        "would be a job too many",
+        about="Eight sessions empty the queue in batches of 10. The job count shows whether the "
+        "parent ran exactly once",
         cases=(
             Case(NO_TREE, (Load(10_000),)),
             Case(TREE, ("select pgq_sql.enqueue('bench')", Load(10_000, children=True))),
         ),
         clients=8,
         n=10,
-        aims=(
-            Aim(RATE, 0.5, contender=TREE, against=NO_TREE),
-            Aim("jobs", 10_001, contender=TREE, at_most=True),
+        targets=(
+            Target(RATE, 0.5, contender=TREE, against=NO_TREE),
+            Target("jobs", 10_001, contender=TREE, at_most=True),
         ),
     ),
     Limited(
         name="max_running",
-        about="16 sessions, some cut off with jobs in hand, whose leases of a second must run out; "
-        "another counts what runs, over and over",
+        about="Sixteen sessions claim with 1 s leases, and sometimes disconnect without settling. "
+        "Another session samples the number of running jobs",
         limits=(1, 3),
         clients=16,
-        aims=tuple(Aim("breaches", 0, contender=f"max_running {n}", at_most=True) for n in (1, 3)),
+        targets=tuple(
+            Target("breaches", 0, contender=f"max_running {n}", at_most=True) for n in (1, 3)
+        ),
     ),
 )
 
 WORKERS = (DRAINING, ENQUEUEING, PICKUP, MEMORY)
 
-SCENARIOS: tuple[Scenario, ...] = (*STEADY, *COURSES, *SHAPES, WAKING, *CROWDS, *ORDERED, *WORKERS)
+SCENARIOS: tuple[Scenario, ...] = (
+    *THROUGHPUT,
+    *TIME_SERIES,
+    *TABLE_CONTENTS,
+    LATENCY,
+    *MANY_SESSIONS,
+    *ORDERED,
+    *WORKERS,
+)

@@ -1,4 +1,4 @@
-"""What a client adds to a call: enqueue, one per transaction."""
+"""The overhead of the Python clients for one enqueue per transaction."""
 
 from __future__ import annotations
 
@@ -20,60 +20,60 @@ DOCUMENT = {"id": 1, "t": 1234567890123, "to": "user@example.com", "k": "w"}
 STATEMENT = b"""\
 select job_id, outcome from "pgq_sql".enqueue(queue => %(queue)s::text, \
 payload => %(payload)s::jsonb)"""
-"""As the clients send it. psycopg prepares it when it has run five times, for all alike."""
+"""The statement that the clients send. psycopg prepares it after five executions."""
 SLICE = 50
-"""Calls in a turn: short against what disturbs a machine."""
+"""Calls per turn. Short turns expose all contenders to the same machine noise."""
 
 Calls = Callable[[int], None]
 
 
 @dataclass(frozen=True, kw_only=True)
 class Enqueueing(Scenario):
-    """The clients and the bare statement take turns of a few calls, in one process."""
+    """Alternates between the clients and the bare statement in one process."""
 
     figures: tuple[str, ...] = ("jobs_per_second", "client_us")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure all, each on a connection of its own, for so many seconds each."""
+        """Measure each contender on its own connection."""
         with server.fresh(OURS), asyncio.Runner() as loop, server.connect() as conn:
             arun = loop.run
             bare = arun(psycopg.AsyncConnection.connect(server.dsn, autocommit=True))
-            client, other = Client(server.dsn), AsyncClient(server.dsn)
+            client, async_client = Client(server.dsn), AsyncClient(server.dsn)
             try:
-                return _in_turn(
+                return _alternate(
                     {
                         "bare": lambda n: _bare(conn, n),
-                        "ours": lambda n: _ours(client, n),
+                        "Client": lambda n: _client(client, n),
                         "bare, async": lambda n: arun(_bare_async(bare, n)),
-                        "ours, async": lambda n: arun(_ours_async(other, n)),
+                        "AsyncClient": lambda n: arun(_client_async(async_client, n)),
                     },
                     size.seconds,
                 )
             finally:
                 client.close()
-                arun(other.close())
+                arun(async_client.close())
                 arun(bare.close())
 
 
-def _in_turn(contenders: dict[str, Calls], seconds: float) -> dict[str, Run]:
+def _alternate(contenders: dict[str, Calls], seconds: float) -> dict[str, Run]:
     for calls in contenders.values():
-        calls(SLICE)  # not counted: connections are opened, plans made
+        calls(SLICE)  # warm-up: opens connections and caches plans
     spent = dict.fromkeys(contenders, 0.0)
-    worked = dict.fromkeys(contenders, 0.0)
+    cpu_seconds = dict.fromkeys(contenders, 0.0)
     turns = 0
     while sum(spent.values()) < seconds * len(contenders):
         turns += 1
         for name, calls in contenders.items():
-            began, idled = time.perf_counter(), time.process_time()
+            began, cpu_start = time.perf_counter(), time.process_time()
             calls(SLICE)
             spent[name] += time.perf_counter() - began
-            worked[name] += time.process_time() - idled
+            cpu_seconds[name] += time.process_time() - cpu_start
     jobs = turns * SLICE
     return {
         name: Run(
             {
                 "jobs_per_second": jobs / spent[name],
-                "client_us": worked[name] / jobs * 1_000_000,
+                "client_us": cpu_seconds[name] / jobs * 1_000_000,
             }
         )
         for name in contenders
@@ -86,7 +86,7 @@ def _bare(conn: psycopg.Connection[tuple[object, ...]], n: int) -> None:
         conn.execute(STATEMENT, values, binary=True).fetchone()
 
 
-def _ours(client: Client, n: int) -> None:
+def _client(client: Client, n: int) -> None:
     for _ in range(n):
         client.enqueue("bench", DOCUMENT)
 
@@ -98,6 +98,6 @@ async def _bare_async(conn: psycopg.AsyncConnection[tuple[object, ...]], n: int)
         await cursor.fetchone()
 
 
-async def _ours_async(client: AsyncClient, n: int) -> None:
+async def _client_async(client: AsyncClient, n: int) -> None:
     for _ in range(n):
         await client.enqueue("bench", DOCUMENT)

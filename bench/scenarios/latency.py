@@ -1,4 +1,4 @@
-"""How long an idle consumer takes to get a job, against the least that LISTEN can do."""
+"""The latency of an idle SQL consumer, compared with a minimal LISTEN loop."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from bench.harness.scenario import Scenario, Size
 from bench.harness.server import Connection, Server
 from pgq_sql import Client, RunningJob, Worker
 
-PATIENCE = 10.0
+TIMEOUT = 10.0
 BARE_INSERT = f"""
 with new as (insert into bare (payload) values ({PAYLOAD}) returning id)
 select pg_notify('bare', '') from new
@@ -25,9 +25,9 @@ select pg_notify('bare', '') from new
 
 @dataclass(frozen=True, kw_only=True)
 class Latency(Scenario):
-    """One idle consumer, one job at a time: enqueue called to job in hand.
+    """Measures from the enqueue call until the consumer has fetched the job.
 
-    Ours and a bare INSERT with NOTIFY, LISTEN, SELECT take turns, in one database.
+    pgq_sql alternates with a bare INSERT, NOTIFY and SELECT in the same database.
     """
 
     jobs: int = 100
@@ -35,24 +35,24 @@ class Latency(Scenario):
     figures: tuple[str, ...] = ("p50_ms", "p95_ms", "p99_ms")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure all three."""
+        """Measure both SQL consumers and a Worker."""
         with server.fresh(OURS) as conn:
             conn.execute(
                 "create table bare (id bigint generated always as identity primary key,"
                 " payload jsonb not null)"
             )
             conn.execute("checkpoint")
-            ours, bare = _Ours(server), _Bare(server)
+            ours, bare = _QueueConsumer(server), _BareConsumer(server)
             producer = server.connect()
-            times: dict[str, list[float]] = {"ours": [], "bare": []}
+            times: dict[str, list[float]] = {"pgq_sql": [], "bare": []}
             with producer, ours.conn, bare.conn, ThreadPoolExecutor(1) as thread:
-                for _ in range(max(3, round(self.jobs * size.part))):
-                    for name, consumer in (("ours", ours), ("bare", bare)):
+                for _ in range(max(3, round(self.jobs * size.scale))):
+                    for name, consumer in (("pgq_sql", ours), ("bare", bare)):
                         times[name].append(_once(producer, consumer, thread))
-            times["ours, Worker"] = _worker(
-                server.dsn, conn, max(3, round(self.worker_jobs * size.part))
+            times["Worker"] = _worker(
+                server.dsn, conn, max(3, round(self.worker_jobs * size.scale))
             )
-        return {name: Run(percentiles(ones)) for name, ones in times.items()}
+        return {name: Run(percentiles(samples)) for name, samples in times.items()}
 
 
 class _Consumer:
@@ -64,7 +64,7 @@ class _Consumer:
         self.conn = server.connect()
 
     def begin(self) -> None:
-        """Make known that it is idle, and look a last time."""
+        """Prepare to wait for a notification."""
         raise NotImplementedError
 
     def take(self) -> bool:
@@ -72,23 +72,23 @@ class _Consumer:
         raise NotImplementedError
 
     def end(self) -> None:
-        """Do what is to be done with it afterwards."""
+        """Finish the fetched job."""
         raise NotImplementedError
 
     def wait(self, ready: threading.Event) -> float:
-        """Sleep until a job is there; the answer is the time at which it was in hand."""
+        """Wait for a job and return the time at which it was fetched."""
         self.begin()
         ready.set()
-        ends = time.monotonic() + PATIENCE
-        while time.monotonic() < ends:
+        deadline = time.monotonic() + TIMEOUT
+        while time.monotonic() < deadline:
             if list(self.conn.notifies(timeout=1, stop_after=1)) and self.take():
                 taken = time.perf_counter()
                 self.end()
                 return taken
-        raise RuntimeError("no job came")
+        raise RuntimeError(f"no job arrived within {TIMEOUT:.0f} s")
 
 
-class _Ours(_Consumer):
+class _QueueConsumer(_Consumer):
     insert = OURS.enqueue
 
     def __init__(self, server: Server) -> None:
@@ -116,7 +116,7 @@ class _Ours(_Consumer):
             self.conn.execute("select pgq_sql.ack(%s, %s)", job[:2])
 
 
-class _Bare(_Consumer):
+class _BareConsumer(_Consumer):
     insert = BARE_INSERT
 
     def begin(self) -> None:
@@ -132,9 +132,9 @@ class _Bare(_Consumer):
 def _once(producer: Connection, consumer: _Consumer, thread: ThreadPoolExecutor) -> float:
     ready = threading.Event()
     taken = thread.submit(consumer.wait, ready)
-    if not ready.wait(PATIENCE):
-        raise RuntimeError("the consumer did not get ready")
-    # Until it sleeps indeed: so short a time can only be let pass.
+    if not ready.wait(TIMEOUT):
+        raise RuntimeError("the consumer did not become ready")
+    # The thread cannot signal that it has started to block, so allow time for that.
     time.sleep(0.01)
     began = time.perf_counter()
     producer.execute(consumer.insert.encode())
@@ -142,7 +142,7 @@ def _once(producer: Connection, consumer: _Consumer, thread: ThreadPoolExecutor)
 
 
 def _worker(dsn: str, conn: Connection, jobs: int) -> list[float]:
-    """The same through the Worker class: enqueue called to handler begun."""
+    """Return the delays from the enqueue call to the start of a Worker's handler."""
     begun: SimpleQueue[float] = SimpleQueue()
 
     def handler(_job: RunningJob) -> None:
@@ -157,7 +157,7 @@ def _worker(dsn: str, conn: Connection, jobs: int) -> list[float]:
                 _until(lambda: _idle(conn))
                 began = time.perf_counter()
                 conn.execute(OURS.enqueue.encode())
-                times.append(begun.get(timeout=PATIENCE) - began)
+                times.append(begun.get(timeout=TIMEOUT) - began)
         finally:
             worker.stop()
             running.result()
@@ -173,21 +173,21 @@ def _idle(conn: Connection) -> bool:
     return row is not None and row[0] == 1
 
 
-def _until(true: Callable[[], bool]) -> None:
-    ends = time.monotonic() + PATIENCE
-    while not true():
-        if time.monotonic() > ends:
+def _until(condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
             raise RuntimeError("the worker did not become idle")
         time.sleep(0.01)
-    # Its first looks follow each other closely; it is idle when they do no more.
+    # A worker polls rapidly just after a job. Wait until it has backed off.
     time.sleep(0.1)
 
 
 def percentiles(seconds: Iterable[float]) -> dict[str, float]:
-    """Of times: the figures to show."""
-    ones = sorted(one * 1000 for one in seconds)
+    """Return the percentiles of the durations in milliseconds."""
+    samples = sorted(one * 1000 for one in seconds)
     return {
-        "p50_ms": statistics.median(ones),
-        "p95_ms": ones[int(len(ones) * 0.95)],
-        "p99_ms": ones[int(len(ones) * 0.99)],
+        "p50_ms": statistics.median(samples),
+        "p95_ms": samples[int(len(samples) * 0.95)],
+        "p99_ms": samples[int(len(samples) * 0.99)],
     }

@@ -1,4 +1,4 @@
-"""Whether a worker's memory grows with the jobs it has done."""
+"""A worker's memory use over many jobs."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ TENTHS = 10
 
 @dataclass(frozen=True, kw_only=True)
 class Memory(Scenario):
-    """One worker; another process enqueues so that the backlog stays small."""
+    """Samples a worker's resident memory while a producer maintains a small backlog."""
 
     subjects: tuple[Subject, ...]
     jobs: int = 1_000_000
     figures: tuple[str, ...] = ("rss_first", "rss_last", "rss_grown")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure those there are, each on a database of its own."""
+        """Measure each installed worker in its own database."""
         return {
-            subject.name: self._run(server, subject, round(self.jobs * size.part))
+            subject.name: self._run(server, subject, round(self.jobs * size.scale))
             for subject in self.subjects
             if subject.installed
         }
@@ -40,17 +40,17 @@ class Memory(Scenario):
         sizes: list[list[float]] = [[] for _ in range(TENTHS)]
         with server.fresh(OURS) as conn, running(subject, server.dsn, jobs) as worker:
             conn.execute(enqueue)
-            worker.told()  # the worker's start is not part of the first tenth
-            made = batch
-            while (left := _count(conn)) or made < jobs:
-                if made < jobs and left < backlog:
+            worker.next_call()  # excludes startup from the first tenth
+            enqueued = batch
+            while (left := _count(conn)) or enqueued < jobs:
+                if enqueued < jobs and left < backlog:
                     conn.execute(enqueue)
-                    made += batch
+                    enqueued += batch
                 else:
                     time.sleep(0.005)
-                tenth = (made - left) * TENTHS // jobs
+                tenth = (enqueued - left) * TENTHS // jobs
                 sizes[min(tenth, TENTHS - 1)].append(_resident(worker.pid))
-            worker.told()
+            worker.next_call()
         means = [statistics.fmean(tenth) for tenth in sizes]
         return Run(
             {
@@ -69,6 +69,6 @@ def _count(conn: Connection) -> int:
 
 
 def _resident(pid: int) -> float:
-    """MiB in memory."""
+    """Return the resident set size in MiB."""
     pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
     return pages * os.sysconf("SC_PAGE_SIZE") / 2**20

@@ -1,4 +1,4 @@
-"""Jobs that wait for others: groups, limits and trees, against jobs that wait for nobody."""
+"""The cost of groups, limits and trees, compared with independent jobs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import time
 from array import array
 from dataclasses import dataclass, field, replace
 
-from bench.harness.claimers import Claimer, Crew, Prepared
+from bench.harness.claimers import Claimer, ClaimerPool, Prepared
 from bench.harness.contenders import OURS, PAYLOAD
 from bench.harness.result import Run
 from bench.harness.scenario import Scenario, Size
@@ -16,10 +16,10 @@ from bench.harness.server import Connection, Server
 
 RATE = "jobs_per_second"
 
-# What each claim was given, in the order of claims: to see afterwards who came before whom.
-WRITTEN = """
+# Logs the claimed jobs in claim order, so that VIOLATIONS can check each group's order.
+LOGGED_CLAIM = """
 with claimed as materialized (select * from pgq_sql.claim('bench', 'w', :n)),
-written as (insert into claims (job_id, group_key) select job_id, group_key from claimed)
+logged as (insert into claims (job_id, group_key) select job_id, group_key from claimed)
 select coalesce(array_agg(job_id), '{}') as ids, coalesce(array_agg(token), '{}') as tokens,
   array_agg(payload) as payloads
 from claimed
@@ -27,7 +27,7 @@ from claimed
 VIOLATIONS = """
 select count(*)
 from (
-  select job_id < lag(job_id) over (partition by group_key order by place) as early from claims
+  select job_id < lag(job_id) over (partition by group_key order by seq) as early from claims
 ) c
 where early
 """
@@ -39,13 +39,13 @@ class Load:
 
     jobs: int
     groups: int = 0
-    """They are spread over so many, in turn; 0: they have none."""
+    """Number of groups to assign round-robin; 0 means no groups."""
     children: bool = False
-    """Of the queue's first job."""
+    """If true, the jobs are children of the job with the lowest id."""
     queue: str = "bench"
 
     def statement(self, part: float) -> str:
-        """Loads so much of it."""
+        """Return SQL that enqueues the given fraction of the jobs."""
         jobs = max(round(self.jobs * part), 1)
         group_keys = f"array(select 'group ' || i % {self.groups} from generate_series(n, last) i)"
         return f"""
@@ -61,81 +61,83 @@ cross join lateral pgq_sql.enqueue_many(
 
 @dataclass(frozen=True)
 class Case:
-    """What is in the queue: loads, and other statements, one after the other."""
+    """The loads and SQL statements that prepare a queue, in order."""
 
     name: str
     fill: tuple[Load | str, ...]
-    written: bool = False
-    """Each claim is written down and checked. That costs time: such a run is not for its rate."""
+    logged: bool = False
+    """If true, log and check every claim. This lowers the measured rate."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Drained(Scenario):
-    """Sessions claim and ack what there is until it is done, or the time is over."""
+    """Claims and acks from a prepared queue."""
 
     cases: tuple[Case, ...]
     clients: int
     n: int
     to_the_end: bool = True
-    """Until all is done; else for a time, and there is more to do."""
+    """If true, run until the queue is empty; otherwise run for a fixed time."""
     figures: tuple[str, ...] = (RATE, "jobs", "violations")
 
     def round(self, server: Server, size: Size, number: int, /) -> dict[str, Run]:
-        """Measure each case, on a database of its own, each round beginning with another."""
+        """Measure each case in its own database, rotating the order between rounds."""
         first = number % len(self.cases)
-        turns = (*self.cases[first:], *self.cases[:first])
-        return {case.name: self._run(server, size, case) for case in turns}
+        rotated = (*self.cases[first:], *self.cases[:first])
+        return {case.name: self._run(server, size, case) for case in rotated}
 
     def _run(self, server: Server, size: Size, case: Case) -> Run:
-        contender = replace(OURS, claim=WRITTEN) if case.written else OURS
+        contender = replace(OURS, claim=LOGGED_CLAIM) if case.logged else OURS
         with server.fresh(OURS) as conn:
             conn.execute(
                 "create unlogged table claims"
-                " (place bigint generated always as identity, job_id bigint, group_key text)"
+                " (seq bigint generated always as identity, job_id bigint, group_key text)"
             )
             for one in case.fill:
-                text = one.statement(size.part) if isinstance(one, Load) else one
+                text = one.statement(size.scale) if isinstance(one, Load) else one
                 conn.execute(text.encode())
             server.settle(conn, OURS)
-            crew = Crew([Claimer(server, contender, self.n) for _ in range(self.clients)])
-            crew.start()
-            crew.watch(
-                lambda: self.to_the_end and not _one(conn, LEFT),
+            pool = ClaimerPool([Claimer(server, contender, self.n) for _ in range(self.clients)])
+            pool.start()
+            pool.watch(
+                lambda: self.to_the_end and not _scalar(conn, LEFT),
                 300 if self.to_the_end else size.seconds,
             )
-            crew.stop()
-            violations = _one(conn, VIOLATIONS)
-        cycles = [one for one in crew.cycles() if one[2]]
+            pool.stop()
+            violations = _scalar(conn, VIOLATIONS)
+        cycles = [one for one in pool.cycles() if one[2]]
         done = sum(jobs for *_, jobs in cycles)
         figures = {RATE: done / cycles[-1][0], "jobs": done}
-        if case.written:
+        if case.logged:
             figures["violations"] = violations
         return Run(figures)
 
 
 @dataclass(frozen=True, kw_only=True)
 class OneByOne(Scenario):
-    """A group's jobs, each enqueued, claimed and acked before the next, under a held snapshot."""
+    """Enqueues, claims and acks one grouped job at a time under a held snapshot."""
 
     seconds: float = 60
     figures: tuple[str, ...] = ("cycles_first", "cycles_last", "cycles_kept")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure it."""
-        seconds = max(self.seconds * size.part, 1)
+        """Measure the rate at the start and at the end of the run."""
+        seconds = max(self.seconds * size.scale, 1)
         with server.fresh(OURS), server.connect() as holder:
             holder.execute("begin isolation level repeatable read, read only")
             holder.execute("select count(*) from pg_class")
-            crew = Crew([Alternating(server)])
-            crew.start()
-            crew.watch(lambda: False, seconds)
-            crew.stop()
-        stretch = min(10, seconds / 3)
-        cycles = crew.cycles()
-        first = sum(jobs for at, _, jobs in cycles if at < stretch) / stretch
-        last = sum(jobs for at, _, jobs in cycles if seconds - stretch <= at < seconds) / stretch
+            pool = ClaimerPool([Alternating(server)])
+            pool.start()
+            pool.watch(lambda: False, seconds)
+            pool.stop()
+        window = min(10, seconds / 3)
+        cycles = pool.cycles()
+        first = sum(jobs for at, _, jobs in cycles if at < window) / window
+        last = sum(jobs for at, _, jobs in cycles if seconds - window <= at < seconds) / window
         return {
-            "ours": Run({"cycles_first": first, "cycles_last": last, "cycles_kept": last / first})
+            "pgq_sql": Run(
+                {"cycles_first": first, "cycles_last": last, "cycles_kept": last / first}
+            )
         }
 
 
@@ -164,17 +166,17 @@ class Alternating(Claimer):
 
 @dataclass(frozen=True, kw_only=True)
 class Limited(Scenario):
-    """Claimers at a queue with max_running; some are cut off with jobs in hand."""
+    """Checks max_running while some claimers disconnect without settling their jobs."""
 
     limits: tuple[int, ...]
     clients: int
     seconds: float = 20
-    figures: tuple[str, ...] = (RATE, "cut_off", "looks", "breaches")
+    figures: tuple[str, ...] = (RATE, "disconnects", "samples", "breaches")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure each limit, on a database of its own."""
+        """Measure each limit in its own database."""
         return {
-            f"max_running {limit}": self._run(server, self.seconds * size.part, limit)
+            f"max_running {limit}": self._run(server, self.seconds * size.scale, limit)
             for limit in self.limits
         }
 
@@ -186,37 +188,39 @@ class Limited(Scenario):
                 [limit],
             )
             conn.execute(Load(50_000).statement(1).encode())
-            crew = Crew([Mortal(server, seed) for seed in range(self.clients)])
+            pool = ClaimerPool([CrashingClaimer(server, seed) for seed in range(self.clients)])
             watcher = Watcher(server.connect())
-            crew.start(watcher.watch)
-            crew.watch(lambda: False, max(seconds, 2))
-            crew.stop()
-        cycles = crew.cycles()
+            pool.start(watcher.watch)
+            pool.watch(lambda: False, max(seconds, 2))
+            pool.stop()
+        cycles = pool.cycles()
         return Run(
             {
                 RATE: sum(jobs for *_, jobs in cycles) / cycles[-1][0],
-                "cut_off": sum(one.cut_off for one in crew.claimers if isinstance(one, Mortal)),
-                "looks": len(watcher.running),
+                "disconnects": sum(
+                    one.disconnects for one in pool.claimers if isinstance(one, CrashingClaimer)
+                ),
+                "samples": len(watcher.running),
                 "breaches": sum(running > limit for running in watcher.running),
             }
         )
 
 
-class Mortal(Claimer):
-    """Is cut off now and then with jobs in hand, and comes again as another session."""
+class CrashingClaimer(Claimer):
+    """Occasionally abandons its claimed jobs and reconnects."""
 
     def __init__(self, server: Server, seed: int) -> None:
         super().__init__(server, OURS, 2)
         self._server = server
         self._random = random.Random(seed)
-        self.cut_off = 0
+        self.disconnects = 0
 
     def cycle(self, *, one: bool = False) -> None:
-        """Claim and ack, or claim and vanish; rest after a claim in vain, as a worker does."""
+        """Run one cycle, and pause after an empty claim as a worker does."""
         if self._random.random() < 0.005 and self.claim() != b"{}":
             self.close()
             self.connect(self._server)
-            self.cut_off += 1
+            self.disconnects += 1
         super().cycle(one=one)
         if not self.jobs[-1]:
             time.sleep(0.01)
@@ -224,16 +228,16 @@ class Mortal(Claimer):
 
 @dataclass
 class Watcher:
-    """Counts what runs, over and over."""
+    """Samples the number of running jobs."""
 
     conn: Connection
     running: array[int] = field(default_factory=lambda: array("q"))
 
-    def watch(self, over: threading.Event) -> None:
-        """Until the event."""
+    def watch(self, stop: threading.Event) -> None:
+        """Sample until the event is set."""
         with self.conn:
-            while not over.is_set():
-                self.running.append(_one(self.conn, RUNNING))
+            while not stop.is_set():
+                self.running.append(_scalar(self.conn, RUNNING))
                 time.sleep(0.001)
 
 
@@ -241,7 +245,7 @@ LEFT = "select count(*) from (select from pgq_sql.job limit 1) j"
 RUNNING = "select count(*) from pgq_sql.job where lease_until > clock_timestamp()"
 
 
-def _one(conn: Connection, statement: str) -> int:
+def _scalar(conn: Connection, statement: str) -> int:
     row = conn.execute(statement.encode()).fetchone()
     assert row is not None
     return int(str(row[0]))

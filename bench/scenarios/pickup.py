@@ -1,4 +1,4 @@
-"""How long an idle worker takes until the handler of a new job is called."""
+"""The latency from enqueue to the handler of an idle worker."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ from bench.harness.contenders import PAYLOAD
 from bench.harness.result import Run
 from bench.harness.scenario import Scenario, Size
 from bench.harness.server import Connection, Server
-from bench.harness.workers import LISTENER, PATIENCE, PGQUEUER_ONE, Running, Subject, running
+from bench.harness.workers import LISTENER, TIMEOUT, PGQUEUER_ONE, Running, Subject, running
 from bench.scenarios.client_overhead import DOCUMENT
 from bench.scenarios.latency import BARE_INSERT, percentiles
 from pgq_sql import Client
 
-WARMING = 3
-"""Jobs that do not count: plans are made, and connections opened."""
+WARM_UP = 3
+"""Jobs excluded from the result while connections are opened and plans are cached."""
 PRODUCER = "producer"
 QUIET = "100 ms"
-"""A worker that has asked nothing for so long sleeps; its first looks follow each other closely."""
+"""A worker counts as idle after this long without a query. It polls rapidly just after a job."""
 IDLE = f"""
 select count(*) > 0 and bool_and(state = 'idle' and clock_timestamp() - state_change > '{QUIET}')
 from pg_stat_activity
@@ -36,9 +36,9 @@ Enqueue = Callable[[], object]
 
 @dataclass(frozen=True, kw_only=True)
 class Pickup(Scenario):
-    """From the call that enqueues, in this process, to the handler called in the worker's.
+    """Measures from the enqueue call to the handler call in the worker's process.
 
-    All workers wait at once, each in a database of its own, and get their jobs in turn.
+    All workers run at once, each in its own database, and receive jobs alternately.
     """
 
     subjects: tuple[Subject, ...]
@@ -46,15 +46,15 @@ class Pickup(Scenario):
     figures: tuple[str, ...] = ("p50_ms", "p95_ms", "p99_ms")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure those that are installed."""
-        jobs = max(3, round(self.jobs * size.part))
+        """Measure each installed worker."""
+        jobs = max(3, round(self.jobs * size.scale))
         with ExitStack() as stack:
             waiting = [
-                stack.enter_context(_waiting(replace(server, name=f"{server.name}_{place}"), one))
-                for place, one in enumerate(self.subjects)
+                stack.enter_context(_waiting(replace(server, name=f"{server.name}_{index}"), one))
+                for index, one in enumerate(self.subjects)
                 if one.installed
             ]
-            times = [[one.once() for one in waiting] for _ in range(WARMING + jobs)][WARMING:]
+            times = [[one.once() for one in waiting] for _ in range(WARM_UP + jobs)][WARM_UP:]
         return {
             one.name: Run(percentiles(seconds))
             for one, seconds in zip(waiting, zip(*times, strict=True), strict=True)
@@ -62,8 +62,8 @@ class Pickup(Scenario):
 
 
 @dataclass(frozen=True)
-class _Waiting:
-    """A worker with nothing to do, and its producer."""
+class _IdleWorker:
+    """An idle worker and its producer."""
 
     name: str
     worker: Running
@@ -71,23 +71,23 @@ class _Waiting:
     enqueue: Enqueue
 
     def once(self) -> float:
-        """Give it a job when it sleeps."""
-        ends = time.monotonic() + PATIENCE
-        while not self._sleeps():
-            if time.monotonic() > ends:
+        """Wait until the worker is idle, enqueue a job and return the latency in seconds."""
+        deadline = time.monotonic() + TIMEOUT
+        while not self._is_idle():
+            if time.monotonic() > deadline:
                 raise RuntimeError(f"{self.name} did not become idle")
             time.sleep(0.01)
         began = time.monotonic()
         self.enqueue()
-        return self.worker.told()[0] - began
+        return self.worker.next_call()[0] - began
 
-    def _sleeps(self) -> bool:
+    def _is_idle(self) -> bool:
         row = self.watcher.execute(IDLE.encode()).fetchone()
         return row is not None and bool(row[0])
 
 
 @contextmanager
-def _waiting(server: Server, subject: Subject) -> Iterator[_Waiting]:
+def _waiting(server: Server, subject: Subject) -> Iterator[_IdleWorker]:
     dsn = make_conninfo(server.dsn, application_name=PRODUCER)
     with (
         server.fresh(subject) as watcher,
@@ -95,12 +95,12 @@ def _waiting(server: Server, subject: Subject) -> Iterator[_Waiting]:
         _producer(dsn, subject) as enqueue,
     ):
         watcher.execute(f"set application_name = {PRODUCER}".encode())
-        yield _Waiting(subject.name, worker, watcher, enqueue)
+        yield _IdleWorker(subject.name, worker, watcher, enqueue)
 
 
 @contextmanager
 def _producer(dsn: str, subject: Subject) -> Iterator[Enqueue]:
-    """Each by its own client, none of which sends more than one statement."""
+    """Yield an enqueue function of the subject's own client. Each sends one statement."""
     if subject is PGQUEUER_ONE:
         from pgqueuer.db import SyncPsycopgDriver
         from pgqueuer.queries import SyncQueries

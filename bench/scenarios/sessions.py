@@ -10,8 +10,8 @@ from bench.harness.result import Run
 from bench.harness.scenario import Scenario, Size
 from bench.harness.server import Server
 
-# A job that two sessions had at once is gone, or has a newer token, for one of them. Dividing by
-# zero ends that client of pgbench, and so the run.
+# If two sessions claim the same job, one ack returns lost or gone. The resulting division by
+# zero aborts pgbench and fails the run.
 CHECKED = f"""
 {OURS.claim.strip()} \\gset
 select 1 / (count(*) = cardinality(:ids::bigint[]))::integer
@@ -19,30 +19,30 @@ from pgq_sql.ack_many(:ids, :tokens)
 where outcome = 'acked';
 """
 
-WARMING = 2
-"""Seconds that do not count: a hundred sessions need one to make their plans."""
+WARM_UP = 2
+"""Seconds excluded from the result while the sessions plan their statements."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Sessions(Scenario):
-    """Many against few. An error or a job claimed twice ends the run."""
+    """Compares session counts. An error or a duplicate claim fails the run."""
 
     n: int
     backlog: int
-    """For five seconds, and the warming-up."""
+    """Enough jobs for five seconds plus the warm-up."""
     sizes: tuple[int, ...] = (100, 8)
     figures: tuple[str, ...] = ("jobs_per_second", "errors", "double_claims")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure each, on a database of its own."""
+        """Measure each session count in its own database."""
         return {f"{clients} sessions": self._run(server, size, clients) for clients in self.sizes}
 
     def _run(self, server: Server, size: Size, clients: int) -> Run:
-        warming = round(WARMING * size.part)
-        backlog = round(self.backlog * (size.seconds + warming) / 7)
+        warm_up = round(WARM_UP * size.scale)
+        backlog = round(self.backlog * (size.seconds + warm_up) / 7)
         with server.fresh(OURS, backlog) as conn:
             server.settle(conn, OURS)
-            done = server.pgbench(sized(CHECKED, self.n), clients, size.seconds + warming)
+            done = server.pgbench(sized(CHECKED, self.n), clients, size.seconds + warm_up)
             row = conn.execute(
                 "select count(*), count(*) filter (where token > 0) from pgq_sql.job"
             ).fetchone()
@@ -52,12 +52,12 @@ class Sessions(Scenario):
             raise RuntimeError("the backlog ran out")
         return Run(
             {
-                # A very short run tells no seconds.
+                # pgbench reports no per-second rates for a very short run.
                 "jobs_per_second": statistics.fmean(
-                    done.per_second[warming:] or [done.transactions / done.seconds]
+                    done.per_second[warm_up:] or [done.transactions / done.seconds]
                 )
                 * ((backlog - left) / done.transactions),
-                # Otherwise pgbench has failed; every job is acked or was never claimed.
+                # An error would have failed pgbench. Every claimed job must have been acked.
                 "errors": 0,
                 "double_claims": claimed,
             }

@@ -1,10 +1,10 @@
-"""Ours against itself: what else lies in the queue, and what the planner knows of it."""
+"""The effect of queue contents and planner statistics on claims."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from bench.harness.claimers import Claimer, Crew
+from bench.harness.claimers import Claimer, ClaimerPool
 from bench.harness.contenders import LANE, OURS, PAYLOAD, sized
 from bench.harness.result import Run
 from bench.harness.scenario import Scenario, Size
@@ -15,32 +15,29 @@ RATE = "claim_ack_per_second"
 
 @dataclass(frozen=True)
 class Content:
-    """What is in the queue."""
+    """The number of jobs of each kind in the queue."""
 
     name: str
     ready: int = 1_000
     tomorrow: int = 0
     waiting: int = 0
-    """At run_at infinity."""
+    """Jobs whose run_at is infinity."""
     priorities: int = 1
 
 
 @dataclass(frozen=True, kw_only=True)
 class Contents(Scenario):
-    """Two sessions enqueue, claim and ack ten jobs in turn, so that the content stays as it is.
-
-    Only the time of claim and ack counts.
-    """
+    """Times claim and ack while two sessions enqueue as many jobs as they finish."""
 
     contents: tuple[Content, ...]
     n: int = 10
     figures: tuple[str, ...] = (RATE, "claim_ms", "ack_ms")
 
     def round(self, server: Server, size: Size, number: int, /) -> dict[str, Run]:
-        """Measure each content, on a database of its own, each round beginning with another."""
+        """Measure each content in its own database, rotating the order between rounds."""
         first = number % len(self.contents)
-        turns = (*self.contents[first:], *self.contents[:first])
-        return {content.name: self._run(server, size, content) for content in turns}
+        rotated = (*self.contents[first:], *self.contents[:first])
+        return {content.name: self._run(server, size, content) for content in rotated}
 
     def _run(self, server: Server, size: Size, content: Content) -> Run:
         enqueue_many = f"""
@@ -53,9 +50,9 @@ select count(*) from pgq_sql.enqueue_many('bench', array_fill({PAYLOAD}::jsonb, 
             lanes = f"select {LANE} + p from generate_series(1, {content.priorities - 1}) p"
             conn.execute(f"insert into pgq_sql.lane {lanes}".encode())
             _load(conn, min(content.ready, 1_000), "now()", content.priorities)
-            _load(conn, round((content.ready - 1_000) * size.part), "now()", content.priorities)
-            _load(conn, round(content.tomorrow * size.part), "now() + interval '1 day'")
-            _load(conn, round(content.waiting * size.part), "'infinity'")
+            _load(conn, round((content.ready - 1_000) * size.scale), "now()", content.priorities)
+            _load(conn, round(content.tomorrow * size.scale), "now() + interval '1 day'")
+            _load(conn, round(content.waiting * size.scale), "'infinity'")
             server.settle(conn, OURS)
             _, claim, ack = server.pgbench(sized(script, self.n), 2, size.seconds).milliseconds
         return Run({RATE: 2 * self.n / (claim + ack) * 1000, "claim_ms": claim, "ack_ms": ack})
@@ -63,14 +60,14 @@ select count(*) from pgq_sql.enqueue_many('bench', array_fill({PAYLOAD}::jsonb, 
 
 @dataclass(frozen=True, kw_only=True)
 class Statistics(Scenario):
-    """Sessions with plans from before a bulk load, or statistics from before it. No autovacuum."""
+    """Claims with plans or statistics that predate a bulk load. Autovacuum is off."""
 
     jobs: int = 300_000
     n: int = 10
     figures: tuple[str, ...] = ("jobs_per_second", "first_second")
 
     def round(self, server: Server, size: Size, _number: int, /) -> dict[str, Run]:
-        """Measure each order of events, on a database of its own."""
+        """Measure each order of events in its own database."""
         return {name: self._run(server, size, name) for name in ORDERS}
 
     def _run(self, server: Server, size: Size, name: str) -> Run:
@@ -82,10 +79,10 @@ class Statistics(Scenario):
             for step in ORDERS[name]:
                 if step == "load":
                     _load(conn, loaded)
-                    # Whoever reads a row first marks it as committed: not to be measured here.
+                    # The first read sets hint bits, which must not be part of the measurement.
                     conn.execute("select count(*) from pgq_sql.job")
                 elif step == "load ten":
-                    # Eight of each session's warming-up, and ten that stay.
+                    # Ten jobs remain after each session's eight warm-up claims.
                     _load(conn, 10 + 2 * 8)
                 elif step == "analyze":
                     conn.execute("vacuum analyze pgq_sql.job")
@@ -95,13 +92,13 @@ class Statistics(Scenario):
                         # A plan is cached after five executions.
                         for _ in range(8):
                             claimer.cycle(one=True)
-                        claimer.forget()
+                        claimer.reset()
             conn.execute("checkpoint")
-            crew = Crew(claimers)
-            crew.start()
-            crew.watch(lambda: False, size.seconds)
-            crew.stop()
-        cycles = crew.cycles()
+            pool = ClaimerPool(claimers)
+            pool.start()
+            pool.watch(lambda: False, size.seconds)
+            pool.stop()
+        cycles = pool.cycles()
         if sum(jobs for *_, jobs in cycles) > 0.95 * loaded:
             raise RuntimeError("the jobs ran out")
         return Run(
@@ -121,7 +118,7 @@ ORDERS = {
 
 
 def _load(conn: Connection, count: int, run_at: str = "now()", priorities: int = 1) -> None:
-    """Load jobs in bulk, past enqueue."""
+    """Insert jobs directly, bypassing enqueue."""
     conn.execute(
         f"""
 insert into pgq_sql.job (lane_id, run_at, enqueued_at, settings, payload)
