@@ -233,7 +233,7 @@ def main() -> int:
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
     parser.add_argument("--runs", type=int, default=3, help="upgrades, each in a new database")
     parser.add_argument("--seconds", type=float, default=5, help="load before and after an upgrade")
-    parser.add_argument("--server", metavar="DSN", help="superuser connection (default: embedded)")
+    parser.add_argument("--server", metavar="DSN", help="superuser DSN (default: temporary server)")
     options = parser.parse_args()
     if min(options.jobs, options.history) < 0 or min(options.runs, options.seconds) < 1:
         parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")

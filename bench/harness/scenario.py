@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 
-from bench.harness.result import Target, Run
+from bench.harness.result import Run, Target
 from bench.harness.server import Server
 
 

@@ -14,7 +14,7 @@ from bench.harness.contenders import PAYLOAD
 from bench.harness.result import Run
 from bench.harness.scenario import Scenario, Size
 from bench.harness.server import Connection, Server
-from bench.harness.workers import LISTENER, TIMEOUT, PGQUEUER_ONE, Running, Subject, running
+from bench.harness.workers import LISTENER, PGQUEUER_ONE, TIMEOUT, Running, Subject, running
 from bench.scenarios.client_overhead import DOCUMENT
 from bench.scenarios.latency import BARE_INSERT, percentiles
 from pgq_sql import Client

@@ -16,14 +16,14 @@ from bench.report.plot import plot_time_series
 from bench.run import describe, measure
 from bench.scenarios.client_overhead import DOCUMENT, STATEMENT
 from pgq_sql import Client
-from support.servers import embedded_bindir
+from pgq_sql._db._launcher import find_bindir
 
 BY_NAME = {scenario.name: scenario for scenario in scenarios.SCENARIOS}
 
 
 @pytest.fixture
 def bench_server(server):
-    return Server(server.dsn(), embedded_bindir(), f"pgq_bench_{secrets.token_hex(6)}")
+    return Server(server.dsn(), find_bindir(), f"pgq_bench_{secrets.token_hex(6)}")
 
 
 def result_of(scenario, runs):
