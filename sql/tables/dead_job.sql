@@ -1,4 +1,4 @@
--- dead_job: jobs that will not run again, whole, until sweep purges them after keep_dead.
+-- dead_job: complete copies of jobs that failed permanently, kept for the queue's keep_dead.
 create table dead_job (
   id bigint primary key,
   queue_id bigint not null,
@@ -40,40 +40,50 @@ create index dead_job_dead_at on dead_job (queue_id, dead_at);
 create index dead_job_blocks on dead_job (queue_id, group_key) where blocks;
 
 comment on table dead_job is
-  'Dead jobs with everything kept. Written by _move_to_dead; removed by redrive, discard_dead, and by '
-  'sweep after the queue''s keep_dead.';
-comment on column dead_job.id is 'The job''s id.';
-comment on column dead_job.queue_id is 'The queue it died in.';
-comment on column dead_job.priority is 'Its priority.';
-comment on column dead_job.run_at is 'When its last run was due.';
-comment on column dead_job.enqueued_at is 'Database clock at enqueue.';
-comment on column dead_job.settings is 'queue.version that it was enqueued under.';
-comment on column dead_job.token is 'Its last token: never falls, not even if the job comes back.';
-comment on column dead_job.attempt is 'Runs used.';
-comment on column dead_job.worker is 'Label of the last claimant.';
-comment on column dead_job.expires_at is 'When it would have expired.';
-comment on column dead_job.expires_in is 'As set for this job.';
-comment on column dead_job.keep_done is 'How long it would have been kept when done.';
-comment on column dead_job.redrives is 'How often it had come back from the dead; null: never.';
-comment on column dead_job.dedup_key is 'Its key, which others may hold by now.';
-comment on column dead_job.group_key is 'Its group; null: none.';
-comment on column dead_job.linked is 'Whether table link names it.';
-comment on column dead_job.parent_id is 'The job that it was a child of; null: none.';
-comment on column dead_job.tree_id is 'The root of its tree; null: it had no parent.';
-comment on column dead_job.on_dead is 'What was to become of it if one that it waits for was lost.';
-comment on column dead_job.progress is 'What the handler last said with heartbeat.';
+  'Dead jobs. Inserted by _move_to_dead; deleted by redrive, discard_dead and sweeps.';
+comment on column dead_job.id is 'Id of the job.';
+comment on column dead_job.queue_id is 'Id of the queue.';
+comment on column dead_job.priority is 'Job priority; higher runs first.';
+comment on column dead_job.run_at is 'When the last attempt was due.';
+comment on column dead_job.enqueued_at is 'Database time at enqueue.';
+comment on column dead_job.settings is 'The queue.version in effect at enqueue.';
+comment on column dead_job.token is 'Token of the last claim. A redrive preserves it.';
+comment on column dead_job.attempt is 'Number of attempts used.';
+comment on column dead_job.worker is 'Worker label of the last claim.';
+comment on column dead_job.expires_at is 'When the job would have expired.';
+comment on column dead_job.expires_in is
+  'Time from a job''s run time to its expiry. Null uses the queue''s setting.';
+comment on column dead_job.keep_done is
+  'History retention, copied from the queue at enqueue. Null keeps no history.';
+comment on column dead_job.redrives is 'Number of redrives, or null if none.';
+comment on column dead_job.dedup_key is 'Dedup key, which another job may now hold.';
+comment on column dead_job.group_key is 'Group of the job, or null.';
+comment on column dead_job.linked is 'Whether the job appears in link other than as a child.';
+comment on column dead_job.parent_id is 'Id of the parent job, or null.';
+comment on column dead_job.tree_id is 'Id of the root job, or null if the job has no parent.';
+comment on column dead_job.on_dead is
+  'Action when a child or dependency fails: run, cancel or hold. Null means run for a child and '
+  'cancel for a dependency.';
+comment on column dead_job.progress is 'Last progress reported by heartbeat.';
 comment on column dead_job.max_attempts is
-  'As set for this job; null: as that version of the queue says. So the six below.';
-comment on column dead_job.visibility_timeout is 'Length of a lease.';
-comment on column dead_job.retry_backoff is 'fixed, linear or exponential.';
-comment on column dead_job.retry_factor is 'Base of the exponential curve.';
-comment on column dead_job.retry_delay is 'Delay before the second run.';
-comment on column dead_job.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column dead_job.retry_jitter is 'Range the delay was multiplied with.';
-comment on column dead_job.headers is 'As the producer gave them.';
-comment on column dead_job.payload is 'As the producer gave it.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column dead_job.visibility_timeout is
+  'Length of a lease. Null uses the queue''s setting.';
+comment on column dead_job.retry_backoff is
+  'fixed, linear or exponential. Null uses the queue''s setting.';
+comment on column dead_job.retry_factor is
+  'Base of exponential backoff. Null uses the queue''s setting.';
+comment on column dead_job.retry_delay is
+  'Delay before the first retry. Null uses the queue''s setting.';
+comment on column dead_job.retry_max_delay is
+  'Maximum retry delay, before jitter. Null uses the queue''s setting.';
+comment on column dead_job.retry_jitter is
+  'Range of the uniform random factor applied to a retry delay. Null uses the queue''s setting.';
+comment on column dead_job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column dead_job.payload is 'JSON payload from the producer.';
 comment on column dead_job.reason is
-  'Why: failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column dead_job.error is 'Error of the last run, at most 8192 characters.';
-comment on column dead_job.dead_at is 'Database clock when it died.';
-comment on column dead_job.blocks is 'Whether its group waits until somebody has looked at it.';
+  'failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column dead_job.error is 'Error of the last attempt, at most 8192 characters.';
+comment on column dead_job.dead_at is 'Database time when the job died.';
+comment on column dead_job.blocks is
+  'Whether the job blocks its group until it is redriven, discarded or unblocked.';

@@ -1,19 +1,16 @@
--- dedup: who holds a dedup key of a queue, and until when no second job may have it.
+-- dedup: the job that holds each dedup key of a queue.
 --
--- Without a window (until is null) that is as long as the job lives, and the row goes with it. A
--- row whose job is gone means nothing then (_reserve_key takes it over). They are rare: whoever ends a
--- job removes its row, except where a producer is just passing the key on.
+-- Without a window (until is null), the row is deleted with its job. It can remain if a producer
+-- had it locked at that moment; _reserve_key then treats it as free.
 --
--- With one, the row outlives its job, and the next window of the key takes it over. Only a key that
--- is not used again is removed by sweeps, within a minute or two: sweep_at is a full minute, and
--- the same for all windows that end in one. So a key in steady use is a chain of HOT updates, and
--- while a snapshot is held the index does not fill with dead entries, which each producer of the
--- key would have to walk: after 10,000 windows under one snapshot the next one took 0.5 ms to
--- begin, and 17 with an index on `until`.
+-- With a window, the row outlives its job and the key's next window reuses it. Sweeps delete unused
+-- keys within two minutes. sweep_at is rounded to a whole minute so that most updates of a busy key
+-- are HOT. Under a held snapshot, an index on `until` would instead accumulate dead entries that
+-- every producer of the key must scan.
 --
--- A table and not a unique index on job: when a running job's key passes to its successor, only
--- this row changes. Were it the job's own row, a producer that stays open would hold up the
--- heartbeat and the ack of a job that runs.
+-- This is a table rather than a unique index on job so that a key can pass from a running job to
+-- its successor without locking the job. An open producer would otherwise block its heartbeat and
+-- ack.
 create table dedup (
   queue_id bigint not null,
   key text collate "C" not null,
@@ -28,12 +25,12 @@ create table dedup (
 create index dedup_sweep on dedup (queue_id, sweep_at) where sweep_at is not null;
 
 comment on table dedup is
-  'Dedup keys in use. Written by enqueue and enqueue_many (_reserve_key, _assign_key); removed with the '
-  'job, or after the window by sweeps.';
-comment on column dedup.queue_id is 'The queue: keys of two queues never meet.';
-comment on column dedup.key is 'As the producer gave it, 1 to 1000 bytes.';
-comment on column dedup.job_id is 'The job that holds it; 0 while that is being inserted.';
+  'Dedup keys in use. Written by _reserve_key and _assign_key; deleted with the job, or by sweeps '
+  'after the window.';
+comment on column dedup.queue_id is 'Id of the queue. Each queue has its own keys.';
+comment on column dedup.key is 'The key, 1 to 1000 bytes.';
+comment on column dedup.job_id is 'The job that holds the key; 0 while it is being inserted.';
 comment on column dedup.until is
-  'End of its window: no other job gets the key before, whatever becomes of this one. Null: the '
-  'key is held as long as the job lives.';
-comment on column dedup.sweep_at is 'When sweeps may remove the row: a full minute after until.';
+  'End of the dedup window, which can outlast the job. Null holds the key while the job is live.';
+comment on column dedup.sweep_at is
+  'When sweeps may delete the row: a minute boundary after until.';

@@ -36,29 +36,29 @@ alter table done_job replica identity full;
 create index done_job_done_at on done_job (queue_id, done_at);
 
 comment on table done_job is
-  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_finish_jobs); '
-  'expired rows are removed by sweep.';
-comment on column done_job.id is 'The job''s id.';
-comment on column done_job.queue_id is 'Its queue.';
-comment on column done_job.priority is 'Its priority.';
+  'History of acked and cancelled jobs. Inserted by _finish_jobs; sweep removes expired rows.';
+comment on column done_job.id is 'Id of the job.';
+comment on column done_job.queue_id is 'Id of the queue.';
+comment on column done_job.priority is 'Job priority; higher runs first.';
 comment on column done_job.outcome is 'acked or cancelled.';
-comment on column done_job.run_at is 'When its last run was due.';
-comment on column done_job.enqueued_at is 'Database clock at enqueue.';
-comment on column done_job.settings is 'queue.version that it was enqueued under.';
-comment on column done_job.token is 'Its last token.';
-comment on column done_job.attempt is 'Runs used.';
+comment on column done_job.run_at is 'When the last attempt was due.';
+comment on column done_job.enqueued_at is 'Database time at enqueue.';
+comment on column done_job.settings is 'The queue.version in effect at enqueue.';
+comment on column done_job.token is 'Token of the last claim.';
+comment on column done_job.attempt is 'Number of attempts used.';
 comment on column done_job.max_attempts is
-  'As set for this job; null: as that version of the queue says.';
-comment on column done_job.worker is 'Label of the last claimant.';
-comment on column done_job.expires_at is 'When it would have expired.';
-comment on column done_job.redrives is 'How often it had come back from the dead; null: never.';
-comment on column done_job.dedup_key is 'Its key, which others may hold by now.';
-comment on column done_job.group_key is 'Its group; null: none.';
-comment on column done_job.parent_id is 'The job that it was a child of; null: none.';
-comment on column done_job.headers is 'As the producer gave them.';
-comment on column done_job.payload is 'As the producer gave it.';
-comment on column done_job.progress is 'What the handler last said with heartbeat.';
-comment on column done_job.result is 'What the ack said.';
-comment on column done_job.last_error is 'Error of its last failed run.';
-comment on column done_job.done_at is 'Database clock when it ended.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column done_job.worker is 'Worker label of the last claim.';
+comment on column done_job.expires_at is 'When the job would have expired.';
+comment on column done_job.redrives is 'Number of redrives, or null if none.';
+comment on column done_job.dedup_key is 'Dedup key, which another job may now hold.';
+comment on column done_job.group_key is 'Group of the job, or null.';
+comment on column done_job.parent_id is 'Id of the parent job, or null.';
+comment on column done_job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column done_job.payload is 'JSON payload from the producer.';
+comment on column done_job.progress is 'Last progress reported by heartbeat.';
+comment on column done_job.result is 'Result passed to ack.';
+comment on column done_job.last_error is
+  'Error of the last failed attempt (at most 8192 characters), or null.';
+comment on column done_job.done_at is 'Database time when the job ended.';
 comment on column done_job.keep_until is 'Views show the job until then.';

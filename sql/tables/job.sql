@@ -1,26 +1,20 @@
--- job: every live job, from enqueue until ack or death.
+-- job: every live job. docs/internals/job-states.md describes how the columns encode its state.
 --
--- A claim changes token, lease_until, attempt and worker only. None of them may appear in an index
--- or in an index predicate: then a claim is a HOT update, which wrote 2 WAL records and 177 bytes a
--- job here, against 4 and 396 with a partial index on unclaimed jobs. HOT needs room for a second
--- version on the page, hence the fillfactor. The four stand together because PostgreSQL leaves the
--- unchanged start and end of a row out of the WAL.
+-- A plain claim changes only token, lease_until, attempt and worker. No index or index predicate
+-- may contain them, so that the claim is a HOT update, which writes less than half the WAL. The
+-- fillfactor leaves room for the second row version. The four columns are adjacent because
+-- PostgreSQL omits the unchanged prefix and suffix of a row from the WAL.
 --
--- job_claim is for statements that name a lane and say so: `lane_id > 0` is true of every row, but
--- only what repeats it can use the index. It has the id too, so otherwise `id = any (ids)` read it
--- from end to end whenever that was planned while the table was almost empty: under a held snapshot
--- 3,000 jobs a second then fell to 1,500.
+-- A claim from a group also changes the indexed column `turn` and is not HOT. In exchange,
+-- job_place finds a group's slot holders without scanning its backlog. job_line orders the rest of
+-- the group. In both indexes, `lane_id >> 16` is _queue_of(lane_id) and turn 1 is
+-- _turn_holds_slot().
 --
--- A job that may have to wait, for its turn in a group or for other jobs, says so in `turn`: claims
--- look at it closely (_claim_grouped). Null, as in most: any claim may take it.
+-- The predicate of job_claim is true for every row, but only statements that repeat it can use the
+-- index. Otherwise `id = any (ids)`, planned on a nearly empty table, could scan the whole index.
 --
--- A claim from a group changes `turn`, which is in an index, and so is no HOT update: who has the
--- group's places is then found at once. When it had to be read off lease_until, in the group's
--- whole line, claims fell from 2,000 a second to 14 behind a group of 100,000 jobs.
---
--- There is no foreign key to queue: its check would lock the queue's row for each enqueue.
--- Nor is there a check on a column: each statement that writes here would parse it anew, 3 % of a
--- claim and an ack.
+-- There is no foreign key to queue, because each enqueue would lock the queue's row. There are no
+-- check constraints, because each writing statement would parse them again.
 create table job (
   id bigint generated always as identity primary key,
   lane_id bigint not null,
@@ -74,55 +68,57 @@ create index job_place on job ((lane_id >> 16), group_key, run_at)
 where group_key is not null and turn = 1;
 
 comment on table job is
-  'Live jobs. Inserted by enqueue, redrive and as dead letters; claimed by claim; settled by ack, '
-  'retry, release, dead_letter; removed by sweep, cancel, purge_queue and drop_queue too.';
-comment on column job.id is 'Never used twice; order within one instant of one lane.';
+  'Live jobs, from enqueue until they are acked, cancelled, purged or dead-lettered.';
+comment on column job.id is 'Never reused. Orders jobs with the same lane and run_at.';
 comment on column job.lane_id is 'queue_id * 65536 + priority + 32768, see table lane.';
-comment on column job.run_at is 'Not before this instant; also the order within a lane.';
-comment on column job.enqueued_at is 'Database clock at enqueue.';
-comment on column job.settings is 'queue.version that this job was enqueued under.';
+comment on column job.run_at is
+  'Earliest time to run, and the order within a lane. Infinity while parked or suspended.';
+comment on column job.enqueued_at is 'Database time at enqueue.';
+comment on column job.settings is 'The queue.version in effect at enqueue.';
 comment on column job.turn is
-  'Null: nothing holds it back. 0: has not waited. 1: has a place in its group, which it keeps '
-  'when it is given back. 2: has waited. 3: waits for a place. 4: waits for another job, see '
-  'waits_for. While it waits, run_at is infinity.';
-comment on column job.awaited is
-  'Whether others may wait for its end: whoever removes it lets them be looked at (_release_keys_and_slots).';
+  'State within a group or dependency graph: 0 queued, 1 holds a slot, 2 unparked, 3 parked for a '
+  'slot, 4 parked on waits_for. Null if neither restricts the job.';
+comment on column job.awaited is 'Whether deleting the job must unpark the next job of its group.';
 comment on column job.token is
-  'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
-comment on column job.lease_until is 'End of the current lease; null: not claimed.';
-comment on column job.attempt is 'Runs begun and not given back; 1 in the first run.';
-comment on column job.worker is 'Label of the current claimant.';
-comment on column job.last_error is 'Error of the last failed run, at most 8192 characters.';
-comment on column job.expires_at is 'Dead if not finished by then; null: never.';
-comment on column job.expires_in is 'As set for this job: expires_at is counted with it anew.';
+  'Fencing token. Each claim increases it; the high 32 bits are the epoch.';
+comment on column job.lease_until is 'End of the lease, or null if the job is not claimed.';
+comment on column job.attempt is 'Number of claims that were not released; 1 in the first attempt.';
+comment on column job.worker is 'Worker label of the current claim.';
+comment on column job.last_error is
+  'Error of the last failed attempt (at most 8192 characters), or null.';
+comment on column job.expires_at is 'When the unfinished job is dead-lettered, or null for never.';
+comment on column job.expires_in is 'The job''s own setting, kept to recompute expires_at.';
 comment on column job.keep_done is
-  'How long it is kept when it is finished, as the queue said at enqueue; null: not at all.';
+  'History retention, copied from the queue at enqueue. Null keeps no history.';
 comment on column job.resume_at is
-  'The run_at that it had before it was suspended, or has to wait; run_at is infinity meanwhile. '
-  'In a group: its place in the line, if run_at has changed since.';
-comment on column job.redrives is 'How often it came back from the dead; null: never.';
-comment on column job.dedup_key is 'What its producer named it, see table dedup; null: none.';
-comment on column job.group_key is 'Jobs of a queue with the same one run in turn; null: none.';
-comment on column job.linked is
-  'Whether table link names it, but for its parent as one of its children.';
+  'The run_at before the job was parked or suspended. In a group, its sort position once run_at '
+  'has changed.';
+comment on column job.redrives is 'Number of redrives, or null if none.';
+comment on column job.dedup_key is 'Dedup key (see table dedup), or null.';
+comment on column job.group_key is 'Group of the job, or null.';
+comment on column job.linked is 'Whether the job appears in link other than as a child.';
 comment on column job.waits_for is
-  'The job that it waits for now, which may be one of several; null: none.';
+  'The child or dependency on which the job is parked or held, or null.';
 comment on column job.children is
-  'How many children it had when it was found that it need wait for no job; null: not judged yet.';
-comment on column job.parent_id is 'The job that it is a child of; null: none.';
-comment on column job.tree_id is 'The root of its tree; null: it has no parent.';
+  'Number of children when evaluation found the job runnable. Null if it is not evaluated.';
+comment on column job.parent_id is 'Id of the parent job, or null.';
+comment on column job.tree_id is 'Id of the root job, or null if the job has no parent.';
 comment on column job.on_dead is
-  'What becomes of it if one that it waits for is lost: run, cancel or hold; null: run for a '
-  'child, cancel for one that it depends on.';
-comment on column job.progress is 'What the handler last said with heartbeat.';
+  'Action when a child or dependency fails: run, cancel or hold. Null means run for a child and '
+  'cancel for a dependency.';
+comment on column job.progress is 'Last progress reported by heartbeat.';
 comment on column job.max_attempts is
-  'Set for this job; null: as that version of the queue says. So the six below.';
-comment on column job.visibility_timeout is 'Length of a lease.';
-comment on column job.retry_backoff is 'fixed, linear or exponential.';
-comment on column job.retry_factor is 'Base of the exponential curve.';
-comment on column job.retry_delay is 'Delay before the second run.';
-comment on column job.retry_max_delay is 'Cap of the curve, before jitter.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column job.visibility_timeout is 'Length of a lease. Null uses the queue''s setting.';
+comment on column job.retry_backoff is
+  'fixed, linear or exponential. Null uses the queue''s setting.';
+comment on column job.retry_factor is
+  'Base of exponential backoff. Null uses the queue''s setting.';
+comment on column job.retry_delay is
+  'Delay before the first retry. Null uses the queue''s setting.';
+comment on column job.retry_max_delay is
+  'Maximum retry delay, before jitter. Null uses the queue''s setting.';
 comment on column job.retry_jitter is
-  'The delay is multiplied with a number drawn uniformly from here.';
-comment on column job.headers is 'A JSON object of the producer''s, for tracing and the like.';
-comment on column job.payload is 'The work, as the producer gave it.';
+  'Range of the uniform random factor applied to a retry delay. Null uses the queue''s setting.';
+comment on column job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column job.payload is 'JSON payload from the producer.';

@@ -1,15 +1,11 @@
--- lane: the (queue, priority) pairs that hold or held jobs. A claim visits a queue's lanes in
--- descending id order, which is descending priority.
+-- lane: the (queue, priority) pairs that have had jobs.
 --
--- A lane's id is computed, never drawn: queue_id * 65536 + priority + 32768. So id >> 16 is the
--- queue, (id & 65535) - 32768 the priority, and the lanes of a queue are one range.
+-- The id is computed by _lane_id, so a queue's lanes form one range and descending id order is
+-- descending priority.
 --
--- The index is not unique on purpose. With a unique one, the first producer at a new priority would
--- make every other producer there wait until its transaction ends. A lane listed twice does no
--- harm: readers take the distinct ids.
---
--- A lane is listed once more when the first job comes that may have to wait for its turn in a
--- group, or for other jobs: claims of its queue look more closely from then on.
+-- The index is deliberately not unique: the first producer at a new priority would block all others
+-- until it commits. Readers tolerate duplicates. A lane also gets another row with its first
+-- grouped or linked job, which switches the queue's claims to the corresponding path.
 create table lane (
   id bigint not null,
   ordered boolean not null default false,
@@ -18,12 +14,12 @@ create table lane (
 
 create index lane_id on lane (id);
 
--- As link.
+-- Without a primary key, a published table needs this to allow deletes.
 alter table lane replica identity full;
 
 comment on table lane is
-  'Lanes, one per queue and priority in use; may list one twice. Written by whatever '
-  'makes a queue or puts a job into a lane, removed by drop_queue.';
+  'One or more rows per queue and priority in use. Inserted by create_queue and _add_lane; deleted '
+  'by drop_queue.';
 comment on column lane.id is 'queue_id * 65536 + priority + 32768.';
-comment on column lane.ordered is 'Whether it has had jobs of groups.';
-comment on column lane.linked is 'Whether it has had jobs that wait for others, see table link.';
+comment on column lane.ordered is 'Whether the lane has had jobs with a group.';
+comment on column lane.linked is 'Whether the lane has had jobs with children or dependencies.';

@@ -1,13 +1,16 @@
--- link: which jobs wait for which: a parent for its children, a job for those that it depends on.
+-- link: one row for each child or dependency (on_id) that a job (job_id) waits for.
 --
--- A row per pair and not a column of job: an index more there costs each enqueue and each claim.
--- What became of the one that was waited for is written here, so that a parent finds its children's
--- results also where their queues keep no history. Its rows go when the waiting job ends for good.
+-- A separate table avoids another index on job, which would slow every enqueue and claim. It also
+-- stores outcomes, so a parent can read results from queues without history. The rows are deleted
+-- when the waiting job ends permanently.
 --
--- A job's own row says in `linked` that there is something here, so that all others pay nothing.
--- Whoever adds a link may only do that when he commits: his lock on the row would hold up the
--- heartbeats of a job that runs. Hence the deferred trigger; for whoever ends the job meanwhile has
--- to see a changed row. (A lock alone he waits for, and then goes on with what he saw before.)
+-- job.linked lets unlinked jobs skip this table. A deferred trigger sets that flag at commit,
+-- because an earlier update would block the heartbeats of a running job. A row lock would not
+-- suffice: a concurrent ack would wait for it and then proceed with the unchanged row.
+--
+-- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
+-- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
+-- it, and _repair_links deletes it.
 create function _link_committed()
 returns trigger
 language plpgsql
@@ -42,12 +45,12 @@ create table link (
   autovacuum_vacuum_cost_delay = 0
 );
 
--- Has no primary key: without this every claim fails once somebody publishes all tables.
+-- Without a primary key, a published table needs this to allow updates and deletes.
 alter table link replica identity full;
 
--- The youngest of a job first. That the second column is not on_id itself, and that the other index
--- is partial, keeps each from being read from end to end for the other's questions: while the table
--- is small that costs the same, and the plan stays when it grows.
+-- link_of returns a job's highest on_id first. The negation, and the predicate of link_on, prevent
+-- a full scan of either index for queries meant for the other. On a small table that plan costs the
+-- same, and it would stay cached as the table grows.
 create unique index link_of on link (job_id, (-on_id));
 create index link_on on link (on_id, job_id) where on_id > 0;
 
@@ -58,16 +61,16 @@ for each row when (new.at_commit)
 execute function _link_committed();
 
 comment on table link is
-  'Who waits for whom, and what became of those. Inserted by enqueue and enqueue_many; changed by '
-  'whatever ends or redrives a job (_record_link_outcome); removed with the job that waits.';
+  'Children and dependencies of jobs, with their outcomes. Inserted at enqueue, updated when a job '
+  'ends or is redriven, and deleted with the waiting job.';
 comment on column link.job_id is
-  'The job that waits. 0: nobody; so a job is kept in mind that was lost while a producer was open '
-  'who may name it.';
-comment on column link.on_id is 'The job that it waits for.';
-comment on column link.child is 'Whether that one is its child; else it depends on it.';
+  'The waiting job, or 0 for a tombstone that records a failure for uncommitted producers.';
+comment on column link.on_id is 'The child or dependency.';
+comment on column link.child is 'True for a child, false for a dependency.';
 comment on column link.at_commit is
-  'Whether the commit that brings it marks the job that is not new; once for each.';
+  'Whether this row fires the trigger that flags the existing job. Set once per job and '
+  'transaction.';
 comment on column link.outcome is
-  'acked, dead or cancelled; null: it lives, or ended before the link was committed.';
-comment on column link.result is 'What its ack said.';
-comment on column link.error is 'Error of its last run, if it is dead; at most 8192 characters.';
+  'acked, dead or cancelled. Null while on_id is live, and for an acked dependency.';
+comment on column link.result is 'Result passed to the child''s ack.';
+comment on column link.error is 'Last error of a dead job, at most 8192 characters.';

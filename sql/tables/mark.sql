@@ -1,17 +1,14 @@
--- mark: per lane, from where claims and sweeps have to look. Append-only; the highest seq counts.
+-- mark: the watermarks from which claims and sweeps scan each lane (_watermark).
 --
--- Claimed and deleted jobs stay at the front of the claim index until a vacuum may remove them, and
--- while anyone holds a snapshot it may not. A claim that walks them all slows down with every job
--- done. So claims start at `head`: nothing claimable comes before it in the order (run_at, id).
--- Sweeps start at `tail`: nothing alive does, and no transaction is open that could still commit
--- such a job. The ids count, because all jobs of one bulk load have the same run_at.
+-- Entries of finished jobs stay at the front of job_claim until vacuum removes them, which a held
+-- snapshot prevents. To avoid scanning them, claims start at the head and sweeps at the tail. Both
+-- are positions in (run_at, id) order; the id matters because a bulk load shares one run_at.
 --
--- The windows of a queue's dedup keys have marks too, under minus the queue's id: sweeps go on from
--- `head` (_sweep_keys).
+-- The table is append-only, because a row updated twenty times a second would itself become a long
+-- chain of dead versions. A watermark is a lower bound, so an old one is slower but still correct.
 --
--- A log and not one row per lane: a row updated twenty times a second becomes itself a chain of
--- dead versions that every claim walks. A mark is a lower bound, so an old one is slow, never
--- wrong.
+-- A row with a negative lane_id is the cursor of _sweep_keys for the queue -lane_id. Its head is
+-- the dedup.sweep_at from which the next sweep continues.
 create table mark (
   lane_id bigint not null,
   seq bigint generated always as identity,
@@ -29,18 +26,17 @@ create table mark (
 );
 
 comment on table mark is
-  'Per lane: where claims and sweeps start. Append-only. Written by claim and sweep, pruned by '
-  'sweep.';
-comment on column mark.lane_id is 'The lane; minus the id of a queue: its dedup windows.';
-comment on column mark.seq is 'The highest one of a lane counts.';
+  'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
+comment on column mark.lane_id is
+  'Id of the lane, or the negated queue id for a dedup sweep cursor.';
+comment on column mark.seq is 'The highest value of a lane marks its current row.';
 comment on column mark.head is
-  'Nothing claimable has a smaller run_at, late commits excepted: sweeps look for those.';
-comment on column mark.head_id is 'Nor the same run_at and a smaller id.';
-comment on column mark.tail is
-  'No live job has a smaller run_at, and no open producer can add one.';
-comment on column mark.tail_id is 'Nor the same run_at and a smaller id.';
-comment on column mark.made_at is 'Database clock; claims append a new mark at most every 50 ms.';
-comment on column mark.sweep_at is
-  'When claims are to sweep the lane again: after a second, or twenty times what it took.';
+  'No claimable job has an earlier run_at, except late commits, which sweeps recover.';
+comment on column mark.head_id is 'Job id that breaks ties at head.';
+comment on column mark.tail is 'No live or uncommitted job has an earlier run_at.';
+comment on column mark.tail_id is 'Job id that breaks ties at tail.';
+comment on column mark.made_at is
+  'Database time of the insert. Claims advance a head at most every 50 ms.';
+comment on column mark.sweep_at is 'When claims should next sweep the lane (_advance_tail).';
 comment on column mark.busy is
-  'Whether jobs were passed. An idle lane gets one closing mark and then none.';
+  'Whether claims had progressed. An idle lane gets one final row with false.';

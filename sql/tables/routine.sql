@@ -1,5 +1,4 @@
--- routine: what the functions of this release looked like when they were installed, so that doctor
--- can tell if somebody has changed one since.
+-- routine: hashes of the functions as installed, with which doctor detects later changes.
 create table routine (
   signature text primary key,
   hash text not null

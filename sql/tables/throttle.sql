@@ -1,9 +1,8 @@
--- throttle: per queue with max_running or rate_limit, what its claims have taken: the leases that
--- may still run, and how many have begun lately. Append-only; the highest seq counts.
+-- throttle: the leases and recent starts of queues with max_running or rate_limit.
 --
--- Who runs is read from the jobs themselves: what is named here and has ended, or whose lease ran
--- out, does not count. So a worker that dies leaves nothing behind. Like `mark`, it is no row that
--- is updated: a chain of its dead versions would slow each claim down while a snapshot is held.
+-- Each claim checks the listed leases against job and drops those that have ended or expired, so a
+-- crashed worker leaks no capacity. Like mark, the table is append-only: under a held snapshot, an
+-- updated row would become a long chain of dead versions.
 create table throttle (
   queue_id bigint not null,
   seq bigint generated always as identity,
@@ -18,11 +17,12 @@ create table throttle (
 );
 
 comment on table throttle is
-  'Leases of queues with limits. Append-only. Written by _claim_grouped, pruned by _lock_limit_usage.';
-comment on column throttle.queue_id is 'The queue.';
-comment on column throttle.seq is 'The highest one of a queue counts.';
-comment on column throttle.job_ids is 'Jobs that had a lease, or have just got one.';
-comment on column throttle.tokens is 'Their tokens at that claim.';
+  'Usage of queue limits. Appended by _claim_limited and pruned by _lock_limit_usage.';
+comment on column throttle.queue_id is 'Id of the queue.';
+comment on column throttle.seq is 'The highest value of a queue marks its current row.';
+comment on column throttle.job_ids is 'Jobs that were leased when the row was written.';
+comment on column throttle.tokens is 'Token of each job in job_ids.';
 comment on column throttle.counted_until is
-  'Until when starts count for rate_limit: a hundredth of the interval is counted together.';
-comment on column throttle.counted is 'How many starts, for each of these instants.';
+  'When each bucket of starts stops counting toward rate_limit. A bucket spans 1% of '
+  'rate_interval.';
+comment on column throttle.counted is 'Number of starts in each bucket.';

@@ -2,277 +2,290 @@
 
 comment on table queue is
   'Queues, one row per version of their settings. Written by create_queue, alter_queue, '
-  'pause_queue, resume_queue, drop_queue; read by every function.';
-comment on column queue.version is
-  'Version of the settings, over all queues; job.settings names one.';
+  'pause_queue, resume_queue and drop_queue.';
+comment on column queue.version is 'Unique across all queues; referenced by job.settings.';
 comment on column queue.id is
-  'The queue: the same in all its versions; part of its lanes'' ids and of its channel.';
-comment on column queue.current is 'Whether new jobs get this version. One row a queue.';
+  'Id of the queue, shared by its versions and used in its lane ids and channel.';
+comment on column queue.current is 'Whether new jobs use this version. At most one per queue.';
 comment on column queue.name is '1 to 100 bytes: ASCII letters, digits and _ - . : /';
-comment on column queue.max_attempts is 'Runs in all, the first included.';
+comment on column queue.max_attempts is 'Maximum number of attempts, including the first.';
 comment on column queue.visibility_timeout is 'Length of a lease.';
 comment on column queue.retry_backoff is 'fixed, linear or exponential.';
-comment on column queue.retry_factor is 'Base of the exponential curve.';
-comment on column queue.retry_delay is 'Delay before the second run.';
-comment on column queue.retry_max_delay is 'Cap of the curve, before jitter.';
+comment on column queue.retry_factor is 'Base of exponential backoff.';
+comment on column queue.retry_delay is 'Delay before the first retry.';
+comment on column queue.retry_max_delay is 'Maximum retry delay, before jitter.';
 comment on column queue.retry_jitter is
-  'The delay is multiplied with a number drawn uniformly from here.';
+  'Range of the uniform random factor applied to a retry delay.';
 comment on column queue.expires_in is
-  'A job not finished this long after its run time is dead. Null: never.';
+  'Time after its run time at which an unfinished job is dead-lettered, or null for never.';
 comment on column queue.keep_done is
-  'How long finished jobs are kept in done_job. Null: not at all. Infinity (PostgreSQL 17 or '
-  'later): forever.';
+  'History retention. Null keeps no history; infinity (PostgreSQL 17 or later) keeps it forever.';
 comment on column queue.keep_dead is
   'How long dead jobs are kept. Infinity (PostgreSQL 17 or later): forever.';
 comment on column queue.dead_letter_queue_id is
-  'The queue in which its dead jobs become jobs. Null: they become rows of dead_job.';
+  'The queue that receives dead letters. If null, dead jobs go to dead_job.';
 comment on column queue.policy is
-  'How many jobs of one key there may be, see _apply_policy: standard, short, singleton, stately or '
-  'exclusive.';
-comment on column queue.max_running is
-  'At most so many of its jobs are under a lease at once. Null: any number.';
+  'standard, short, singleton, stately or exclusive; see _apply_policy.';
+comment on column queue.max_running is 'Maximum number of concurrent leases, or null for no limit.';
 comment on column queue.rate_limit is
-  'At most so many leases begin within any rate_interval. Null: any number.';
-comment on column queue.rate_interval is 'What rate_limit counts in.';
-comment on column queue.group_limit is 'How many jobs of one group have a turn at once.';
+  'Maximum number of leases started in any rate_interval, or null for no limit.';
+comment on column queue.rate_interval is 'Length of the window for rate_limit.';
+comment on column queue.group_limit is 'Number of slots in each group.';
 comment on column queue.dead_group is
-  'What becomes of a group when one of its jobs dies: skip goes on with the next, block waits.';
-comment on column queue.notify is 'Whether idle consumers are woken.';
+  'Whether a group continues (skip) or waits (block) after one of its jobs dies.';
+comment on column queue.notify is 'Whether producers notify idle consumers.';
 comment on column queue.max_payload is
-  'Bytes of the payload as JSON text; the headers have the same bound.';
+  'Maximum size of a payload, and of headers, in bytes of JSON text.';
 comment on column queue.paused is
-  'Whether claims find nothing. Not a setting: changed in place, the same in the next version.';
-comment on column queue.created_at is 'Database clock when this version was made.';
+  'Whether claims return no jobs. Updated in place and copied to the next version.';
+comment on column queue.created_at is 'Database time when this version was created.';
 comment on table lane is
-  'Lanes, one per queue and priority in use; may list one twice. Written by whatever '
-  'makes a queue or puts a job into a lane, removed by drop_queue.';
+  'One or more rows per queue and priority in use. Inserted by create_queue and _add_lane; deleted '
+  'by drop_queue.';
 comment on column lane.id is 'queue_id * 65536 + priority + 32768.';
-comment on column lane.ordered is 'Whether it has had jobs of groups.';
-comment on column lane.linked is 'Whether it has had jobs that wait for others, see table link.';
+comment on column lane.ordered is 'Whether the lane has had jobs with a group.';
+comment on column lane.linked is 'Whether the lane has had jobs with children or dependencies.';
 comment on table mark is
-  'Per lane: where claims and sweeps start. Append-only. Written by claim and sweep, pruned by '
-  'sweep.';
-comment on column mark.lane_id is 'The lane; minus the id of a queue: its dedup windows.';
-comment on column mark.seq is 'The highest one of a lane counts.';
+  'Watermarks from which claims and sweeps scan. Appended and pruned by maintenance.';
+comment on column mark.lane_id is
+  'Id of the lane, or the negated queue id for a dedup sweep cursor.';
+comment on column mark.seq is 'The highest value of a lane marks its current row.';
 comment on column mark.head is
-  'Nothing claimable has a smaller run_at, late commits excepted: sweeps look for those.';
-comment on column mark.head_id is 'Nor the same run_at and a smaller id.';
-comment on column mark.tail is
-  'No live job has a smaller run_at, and no open producer can add one.';
-comment on column mark.tail_id is 'Nor the same run_at and a smaller id.';
-comment on column mark.made_at is 'Database clock; claims append a new mark at most every 50 ms.';
-comment on column mark.sweep_at is
-  'When claims are to sweep the lane again: after a second, or twenty times what it took.';
+  'No claimable job has an earlier run_at, except late commits, which sweeps recover.';
+comment on column mark.head_id is 'Job id that breaks ties at head.';
+comment on column mark.tail is 'No live or uncommitted job has an earlier run_at.';
+comment on column mark.tail_id is 'Job id that breaks ties at tail.';
+comment on column mark.made_at is
+  'Database time of the insert. Claims advance a head at most every 50 ms.';
+comment on column mark.sweep_at is 'When claims should next sweep the lane (_advance_tail).';
 comment on column mark.busy is
-  'Whether jobs were passed. An idle lane gets one closing mark and then none.';
+  'Whether claims had progressed. An idle lane gets one final row with false.';
 comment on table job is
-  'Live jobs. Inserted by enqueue, redrive and as dead letters; claimed by claim; settled by ack, '
-  'retry, release, dead_letter; removed by sweep, cancel, purge_queue and drop_queue too.';
-comment on column job.id is 'Never used twice; order within one instant of one lane.';
+  'Live jobs, from enqueue until they are acked, cancelled, purged or dead-lettered.';
+comment on column job.id is 'Never reused. Orders jobs with the same lane and run_at.';
 comment on column job.lane_id is 'queue_id * 65536 + priority + 32768, see table lane.';
-comment on column job.run_at is 'Not before this instant; also the order within a lane.';
-comment on column job.enqueued_at is 'Database clock at enqueue.';
-comment on column job.settings is 'queue.version that this job was enqueued under.';
+comment on column job.run_at is
+  'Earliest time to run, and the order within a lane. Infinity while parked or suspended.';
+comment on column job.enqueued_at is 'Database time at enqueue.';
+comment on column job.settings is 'The queue.version in effect at enqueue.';
 comment on column job.turn is
-  'Null: nothing holds it back. 0: has not waited. 1: has a place in its group, which it keeps '
-  'when it is given back. 2: has waited. 3: waits for a place. 4: waits for another job, see '
-  'waits_for. While it waits, run_at is infinity.';
-comment on column job.awaited is
-  'Whether others may wait for its end: whoever removes it lets them be looked at (_release_keys_and_slots).';
+  'State within a group or dependency graph: 0 queued, 1 holds a slot, 2 unparked, 3 parked for a '
+  'slot, 4 parked on waits_for. Null if neither restricts the job.';
+comment on column job.awaited is 'Whether deleting the job must unpark the next job of its group.';
 comment on column job.token is
-  'Raised by each claim, never lowered: the fence of the lease. Above timeline * 2^32.';
-comment on column job.lease_until is 'End of the current lease; null: not claimed.';
-comment on column job.attempt is 'Runs begun and not given back; 1 in the first run.';
-comment on column job.worker is 'Label of the current claimant.';
-comment on column job.last_error is 'Error of the last failed run, at most 8192 characters.';
-comment on column job.expires_at is 'Dead if not finished by then; null: never.';
-comment on column job.expires_in is 'As set for this job: expires_at is counted with it anew.';
+  'Fencing token. Each claim increases it; the high 32 bits are the epoch.';
+comment on column job.lease_until is 'End of the lease, or null if the job is not claimed.';
+comment on column job.attempt is 'Number of claims that were not released; 1 in the first attempt.';
+comment on column job.worker is 'Worker label of the current claim.';
+comment on column job.last_error is
+  'Error of the last failed attempt (at most 8192 characters), or null.';
+comment on column job.expires_at is 'When the unfinished job is dead-lettered, or null for never.';
+comment on column job.expires_in is 'The job''s own setting, kept to recompute expires_at.';
 comment on column job.keep_done is
-  'How long it is kept when it is finished, as the queue said at enqueue; null: not at all.';
+  'History retention, copied from the queue at enqueue. Null keeps no history.';
 comment on column job.resume_at is
-  'The run_at that it had before it was suspended, or has to wait; run_at is infinity meanwhile. '
-  'In a group: its place in the line, if run_at has changed since.';
-comment on column job.redrives is 'How often it came back from the dead; null: never.';
-comment on column job.dedup_key is 'What its producer named it, see table dedup; null: none.';
-comment on column job.group_key is 'Jobs of a queue with the same one run in turn; null: none.';
-comment on column job.linked is
-  'Whether table link names it, but for its parent as one of its children.';
+  'The run_at before the job was parked or suspended. In a group, its sort position once run_at '
+  'has changed.';
+comment on column job.redrives is 'Number of redrives, or null if none.';
+comment on column job.dedup_key is 'Dedup key (see table dedup), or null.';
+comment on column job.group_key is 'Group of the job, or null.';
+comment on column job.linked is 'Whether the job appears in link other than as a child.';
 comment on column job.waits_for is
-  'The job that it waits for now, which may be one of several; null: none.';
+  'The child or dependency on which the job is parked or held, or null.';
 comment on column job.children is
-  'How many children it had when it was found that it need wait for no job; null: not judged yet.';
-comment on column job.parent_id is 'The job that it is a child of; null: none.';
-comment on column job.tree_id is 'The root of its tree; null: it has no parent.';
+  'Number of children when evaluation found the job runnable. Null if it is not evaluated.';
+comment on column job.parent_id is 'Id of the parent job, or null.';
+comment on column job.tree_id is 'Id of the root job, or null if the job has no parent.';
 comment on column job.on_dead is
-  'What becomes of it if one that it waits for is lost: run, cancel or hold; null: run for a '
-  'child, cancel for one that it depends on.';
-comment on column job.progress is 'What the handler last said with heartbeat.';
+  'Action when a child or dependency fails: run, cancel or hold. Null means run for a child and '
+  'cancel for a dependency.';
+comment on column job.progress is 'Last progress reported by heartbeat.';
 comment on column job.max_attempts is
-  'Set for this job; null: as that version of the queue says. So the six below.';
-comment on column job.visibility_timeout is 'Length of a lease.';
-comment on column job.retry_backoff is 'fixed, linear or exponential.';
-comment on column job.retry_factor is 'Base of the exponential curve.';
-comment on column job.retry_delay is 'Delay before the second run.';
-comment on column job.retry_max_delay is 'Cap of the curve, before jitter.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column job.visibility_timeout is 'Length of a lease. Null uses the queue''s setting.';
+comment on column job.retry_backoff is
+  'fixed, linear or exponential. Null uses the queue''s setting.';
+comment on column job.retry_factor is
+  'Base of exponential backoff. Null uses the queue''s setting.';
+comment on column job.retry_delay is
+  'Delay before the first retry. Null uses the queue''s setting.';
+comment on column job.retry_max_delay is
+  'Maximum retry delay, before jitter. Null uses the queue''s setting.';
 comment on column job.retry_jitter is
-  'The delay is multiplied with a number drawn uniformly from here.';
-comment on column job.headers is 'A JSON object of the producer''s, for tracing and the like.';
-comment on column job.payload is 'The work, as the producer gave it.';
+  'Range of the uniform random factor applied to a retry delay. Null uses the queue''s setting.';
+comment on column job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column job.payload is 'JSON payload from the producer.';
 comment on sequence timeline is
   'The WAL timeline on which the queues were last used. Written by _handle_failover.';
 comment on sequence epoch is 'The high 32 bits of new tokens. Written by _start_epoch.';
 comment on table throttle is
-  'Leases of queues with limits. Append-only. Written by _claim_grouped, pruned by _lock_limit_usage.';
-comment on column throttle.queue_id is 'The queue.';
-comment on column throttle.seq is 'The highest one of a queue counts.';
-comment on column throttle.job_ids is 'Jobs that had a lease, or have just got one.';
-comment on column throttle.tokens is 'Their tokens at that claim.';
+  'Usage of queue limits. Appended by _claim_limited and pruned by _lock_limit_usage.';
+comment on column throttle.queue_id is 'Id of the queue.';
+comment on column throttle.seq is 'The highest value of a queue marks its current row.';
+comment on column throttle.job_ids is 'Jobs that were leased when the row was written.';
+comment on column throttle.tokens is 'Token of each job in job_ids.';
 comment on column throttle.counted_until is
-  'Until when starts count for rate_limit: a hundredth of the interval is counted together.';
-comment on column throttle.counted is 'How many starts, for each of these instants.';
-comment on table passed_over is
-  'Jobs that claims are to look at again. Written by whatever ends a job or frees a place, emptied '
-  'by the housekeeping of claims and by sweep.';
-comment on column passed_over.queue_id is 'The queue.';
-comment on column passed_over.group_key is 'The group that has a place.';
-comment on column passed_over.job_id is 'The job that has ended.';
+  'When each bucket of starts stops counting toward rate_limit. A bucket spans 1% of '
+  'rate_interval.';
+comment on column throttle.counted is 'Number of starts in each bucket.';
+comment on table passed_over is 'Deferred unparks. Processed and deleted by _retry_unparks.';
+comment on column passed_over.queue_id is 'Id of the queue.';
+comment on column passed_over.group_key is 'A group that may have a free slot, or null.';
+comment on column passed_over.job_id is 'An ended job with parked dependents, or null.';
 comment on function _link_committed is 'Marks linked jobs at the commit. Private.';
 comment on table link is
-  'Who waits for whom, and what became of those. Inserted by enqueue and enqueue_many; changed by '
-  'whatever ends or redrives a job (_record_link_outcome); removed with the job that waits.';
+  'Children and dependencies of jobs, with their outcomes. Inserted at enqueue, updated when a job '
+  'ends or is redriven, and deleted with the waiting job.';
 comment on column link.job_id is
-  'The job that waits. 0: nobody; so a job is kept in mind that was lost while a producer was open '
-  'who may name it.';
-comment on column link.on_id is 'The job that it waits for.';
-comment on column link.child is 'Whether that one is its child; else it depends on it.';
+  'The waiting job, or 0 for a tombstone that records a failure for uncommitted producers.';
+comment on column link.on_id is 'The child or dependency.';
+comment on column link.child is 'True for a child, false for a dependency.';
 comment on column link.at_commit is
-  'Whether the commit that brings it marks the job that is not new; once for each.';
+  'Whether this row fires the trigger that flags the existing job. Set once per job and '
+  'transaction.';
 comment on column link.outcome is
-  'acked, dead or cancelled; null: it lives, or ended before the link was committed.';
-comment on column link.result is 'What its ack said.';
-comment on column link.error is 'Error of its last run, if it is dead; at most 8192 characters.';
+  'acked, dead or cancelled. Null while on_id is live, and for an acked dependency.';
+comment on column link.result is 'Result passed to the child''s ack.';
+comment on column link.error is 'Last error of a dead job, at most 8192 characters.';
 comment on table dedup is
-  'Dedup keys in use. Written by enqueue and enqueue_many (_reserve_key, _assign_key); removed with the '
-  'job, or after the window by sweeps.';
-comment on column dedup.queue_id is 'The queue: keys of two queues never meet.';
-comment on column dedup.key is 'As the producer gave it, 1 to 1000 bytes.';
-comment on column dedup.job_id is 'The job that holds it; 0 while that is being inserted.';
+  'Dedup keys in use. Written by _reserve_key and _assign_key; deleted with the job, or by sweeps '
+  'after the window.';
+comment on column dedup.queue_id is 'Id of the queue. Each queue has its own keys.';
+comment on column dedup.key is 'The key, 1 to 1000 bytes.';
+comment on column dedup.job_id is 'The job that holds the key; 0 while it is being inserted.';
 comment on column dedup.until is
-  'End of its window: no other job gets the key before, whatever becomes of this one. Null: the '
-  'key is held as long as the job lives.';
-comment on column dedup.sweep_at is 'When sweeps may remove the row: a full minute after until.';
+  'End of the dedup window, which can outlast the job. Null holds the key while the job is live.';
+comment on column dedup.sweep_at is
+  'When sweeps may delete the row: a minute boundary after until.';
 comment on table subscription is
-  'Which queues get a job for which topics. Written by subscribe, removed by unsubscribe and '
-  'drop_queue.';
-comment on column subscription.queue_id is 'The queue.';
+  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue.';
+comment on column subscription.queue_id is 'Id of the queue.';
 comment on column subscription.pattern is
-  'Words with dots between: * stands for one word of a topic, # for any number.';
-comment on column subscription.created_at is 'Database clock at subscribe.';
+  'Dot-separated words; * matches one word and # any number of words.';
+comment on column subscription.created_at is 'Database time at subscribe.';
 comment on table dead_job is
-  'Dead jobs with everything kept. Written by _move_to_dead; removed by redrive, discard_dead, and by '
-  'sweep after the queue''s keep_dead.';
-comment on column dead_job.id is 'The job''s id.';
-comment on column dead_job.queue_id is 'The queue it died in.';
-comment on column dead_job.priority is 'Its priority.';
-comment on column dead_job.run_at is 'When its last run was due.';
-comment on column dead_job.enqueued_at is 'Database clock at enqueue.';
-comment on column dead_job.settings is 'queue.version that it was enqueued under.';
-comment on column dead_job.token is 'Its last token: never falls, not even if the job comes back.';
-comment on column dead_job.attempt is 'Runs used.';
-comment on column dead_job.worker is 'Label of the last claimant.';
-comment on column dead_job.expires_at is 'When it would have expired.';
-comment on column dead_job.expires_in is 'As set for this job.';
-comment on column dead_job.keep_done is 'How long it would have been kept when done.';
-comment on column dead_job.redrives is 'How often it had come back from the dead; null: never.';
-comment on column dead_job.dedup_key is 'Its key, which others may hold by now.';
-comment on column dead_job.group_key is 'Its group; null: none.';
-comment on column dead_job.linked is 'Whether table link names it.';
-comment on column dead_job.parent_id is 'The job that it was a child of; null: none.';
-comment on column dead_job.tree_id is 'The root of its tree; null: it had no parent.';
-comment on column dead_job.on_dead is 'What was to become of it if one that it waits for was lost.';
-comment on column dead_job.progress is 'What the handler last said with heartbeat.';
+  'Dead jobs. Inserted by _move_to_dead; deleted by redrive, discard_dead and sweeps.';
+comment on column dead_job.id is 'Id of the job.';
+comment on column dead_job.queue_id is 'Id of the queue.';
+comment on column dead_job.priority is 'Job priority; higher runs first.';
+comment on column dead_job.run_at is 'When the last attempt was due.';
+comment on column dead_job.enqueued_at is 'Database time at enqueue.';
+comment on column dead_job.settings is 'The queue.version in effect at enqueue.';
+comment on column dead_job.token is 'Token of the last claim. A redrive preserves it.';
+comment on column dead_job.attempt is 'Number of attempts used.';
+comment on column dead_job.worker is 'Worker label of the last claim.';
+comment on column dead_job.expires_at is 'When the job would have expired.';
+comment on column dead_job.expires_in is
+  'Time from a job''s run time to its expiry. Null uses the queue''s setting.';
+comment on column dead_job.keep_done is
+  'History retention, copied from the queue at enqueue. Null keeps no history.';
+comment on column dead_job.redrives is 'Number of redrives, or null if none.';
+comment on column dead_job.dedup_key is 'Dedup key, which another job may now hold.';
+comment on column dead_job.group_key is 'Group of the job, or null.';
+comment on column dead_job.linked is 'Whether the job appears in link other than as a child.';
+comment on column dead_job.parent_id is 'Id of the parent job, or null.';
+comment on column dead_job.tree_id is 'Id of the root job, or null if the job has no parent.';
+comment on column dead_job.on_dead is
+  'Action when a child or dependency fails: run, cancel or hold. Null means run for a child and '
+  'cancel for a dependency.';
+comment on column dead_job.progress is 'Last progress reported by heartbeat.';
 comment on column dead_job.max_attempts is
-  'As set for this job; null: as that version of the queue says. So the six below.';
-comment on column dead_job.visibility_timeout is 'Length of a lease.';
-comment on column dead_job.retry_backoff is 'fixed, linear or exponential.';
-comment on column dead_job.retry_factor is 'Base of the exponential curve.';
-comment on column dead_job.retry_delay is 'Delay before the second run.';
-comment on column dead_job.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column dead_job.retry_jitter is 'Range the delay was multiplied with.';
-comment on column dead_job.headers is 'As the producer gave them.';
-comment on column dead_job.payload is 'As the producer gave it.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column dead_job.visibility_timeout is
+  'Length of a lease. Null uses the queue''s setting.';
+comment on column dead_job.retry_backoff is
+  'fixed, linear or exponential. Null uses the queue''s setting.';
+comment on column dead_job.retry_factor is
+  'Base of exponential backoff. Null uses the queue''s setting.';
+comment on column dead_job.retry_delay is
+  'Delay before the first retry. Null uses the queue''s setting.';
+comment on column dead_job.retry_max_delay is
+  'Maximum retry delay, before jitter. Null uses the queue''s setting.';
+comment on column dead_job.retry_jitter is
+  'Range of the uniform random factor applied to a retry delay. Null uses the queue''s setting.';
+comment on column dead_job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column dead_job.payload is 'JSON payload from the producer.';
 comment on column dead_job.reason is
-  'Why: failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column dead_job.error is 'Error of the last run, at most 8192 characters.';
-comment on column dead_job.dead_at is 'Database clock when it died.';
-comment on column dead_job.blocks is 'Whether its group waits until somebody has looked at it.';
+  'failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column dead_job.error is 'Error of the last attempt, at most 8192 characters.';
+comment on column dead_job.dead_at is 'Database time when the job died.';
+comment on column dead_job.blocks is
+  'Whether the job blocks its group until it is redriven, discarded or unblocked.';
 comment on table done_job is
-  'History: jobs that were acked or cancelled. Written by ack, ack_many, pop and cancel (_finish_jobs); '
-  'expired rows are removed by sweep.';
-comment on column done_job.id is 'The job''s id.';
-comment on column done_job.queue_id is 'Its queue.';
-comment on column done_job.priority is 'Its priority.';
+  'History of acked and cancelled jobs. Inserted by _finish_jobs; sweep removes expired rows.';
+comment on column done_job.id is 'Id of the job.';
+comment on column done_job.queue_id is 'Id of the queue.';
+comment on column done_job.priority is 'Job priority; higher runs first.';
 comment on column done_job.outcome is 'acked or cancelled.';
-comment on column done_job.run_at is 'When its last run was due.';
-comment on column done_job.enqueued_at is 'Database clock at enqueue.';
-comment on column done_job.settings is 'queue.version that it was enqueued under.';
-comment on column done_job.token is 'Its last token.';
-comment on column done_job.attempt is 'Runs used.';
+comment on column done_job.run_at is 'When the last attempt was due.';
+comment on column done_job.enqueued_at is 'Database time at enqueue.';
+comment on column done_job.settings is 'The queue.version in effect at enqueue.';
+comment on column done_job.token is 'Token of the last claim.';
+comment on column done_job.attempt is 'Number of attempts used.';
 comment on column done_job.max_attempts is
-  'As set for this job; null: as that version of the queue says.';
-comment on column done_job.worker is 'Label of the last claimant.';
-comment on column done_job.expires_at is 'When it would have expired.';
-comment on column done_job.redrives is 'How often it had come back from the dead; null: never.';
-comment on column done_job.dedup_key is 'Its key, which others may hold by now.';
-comment on column done_job.group_key is 'Its group; null: none.';
-comment on column done_job.parent_id is 'The job that it was a child of; null: none.';
-comment on column done_job.headers is 'As the producer gave them.';
-comment on column done_job.payload is 'As the producer gave it.';
-comment on column done_job.progress is 'What the handler last said with heartbeat.';
-comment on column done_job.result is 'What the ack said.';
-comment on column done_job.last_error is 'Error of its last failed run.';
-comment on column done_job.done_at is 'Database clock when it ended.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column done_job.worker is 'Worker label of the last claim.';
+comment on column done_job.expires_at is 'When the job would have expired.';
+comment on column done_job.redrives is 'Number of redrives, or null if none.';
+comment on column done_job.dedup_key is 'Dedup key, which another job may now hold.';
+comment on column done_job.group_key is 'Group of the job, or null.';
+comment on column done_job.parent_id is 'Id of the parent job, or null.';
+comment on column done_job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column done_job.payload is 'JSON payload from the producer.';
+comment on column done_job.progress is 'Last progress reported by heartbeat.';
+comment on column done_job.result is 'Result passed to ack.';
+comment on column done_job.last_error is
+  'Error of the last failed attempt (at most 8192 characters), or null.';
+comment on column done_job.done_at is 'Database time when the job ended.';
 comment on column done_job.keep_until is 'Views show the job until then.';
 comment on table done_job_permanent is 'History that is kept forever.';
 comment on table done_job_expiring is 'History that expires.';
 comment on table done_job_legacy is 'Parent of the history tables that release 0001 created.';
 comment on table schedule is
-  'Schedules. Written by schedule, unschedule, pause_schedule and resume_schedule; each tick moves '
-  'its row on (_fire_schedules).';
+  'Schedules. Written by schedule, unschedule, pause_schedule, resume_schedule and '
+  '_fire_schedules.';
 comment on column schedule.name is '1 to 200 bytes.';
-comment on column schedule.queue is 'Name of the queue that the jobs go to.';
-comment on column schedule.cron is 'When: a cron expression.';
-comment on column schedule.times is 'As _parse_cron reads it.';
-comment on column schedule.every is 'Or an interval, counted from 1970-01-01 UTC.';
-comment on column schedule.timezone is 'In which cron is meant; null with every.';
-comment on column schedule.misfire is 'Of ticks that were missed: skip, one or all.';
-comment on column schedule.misfire_window is 'A later tick is dropped; null: none is too late.';
+comment on column schedule.queue is 'Name of the queue.';
+comment on column schedule.cron is 'Cron expression, or null if every is set.';
+comment on column schedule.times is 'The cron expression as parsed by _parse_cron.';
+comment on column schedule.every is 'Interval counted from 1970-01-01 UTC, or null if cron is set.';
+comment on column schedule.timezone is 'Time zone of cron, or null if every is set.';
+comment on column schedule.misfire is 'Which missed ticks fire: skip, one or all.';
+comment on column schedule.misfire_window is
+  'Ticks overdue by more than this are dropped. Null means no limit.';
 comment on column schedule.overlap is
-  'Whether a tick makes a job while the last one is not finished: allow or skip.';
-comment on column schedule.priority is 'Of the jobs.';
+  'Whether a tick fires while the previous job is live: allow or skip.';
+comment on column schedule.priority is 'Job priority; higher runs first.';
 comment on column schedule.max_attempts is
-  'Of the jobs; null: as the queue says. So the seven below.';
-comment on column schedule.visibility_timeout is 'Length of a lease.';
-comment on column schedule.expires_in is 'A job not finished this long after its run time is dead.';
-comment on column schedule.retry_backoff is 'fixed, linear or exponential.';
-comment on column schedule.retry_factor is 'Base of the exponential curve.';
-comment on column schedule.retry_delay is 'Delay before the second run.';
-comment on column schedule.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column schedule.retry_jitter is 'Range that a delay is multiplied with.';
-comment on column schedule.group_key is
-  'Jobs of a queue with the same one run in turn; null: none.';
-comment on column schedule.dedup_key is 'None is made while a live job of the queue has it.';
-comment on column schedule.headers is 'Of the jobs; schedule and tick are added.';
-comment on column schedule.payload is 'Of the jobs.';
-comment on column schedule.changed_at is 'Database clock when it was made or last changed.';
-comment on column schedule.paused is 'Whether it makes no jobs; tick_at is infinity then.';
-comment on column schedule.tick_at is 'The first tick that has not been dealt with.';
-comment on column schedule.due_at is 'When to deal with it: a minute later after a failure.';
-comment on column schedule.last_run_at is 'The last tick that made a job.';
-comment on column schedule.last_job_id is 'That job.';
+  'Maximum number of attempts, including the first. Null uses the queue''s setting.';
+comment on column schedule.visibility_timeout is
+  'Length of a lease. Null uses the queue''s setting.';
+comment on column schedule.expires_in is
+  'Time from a job''s run time to its expiry. Null uses the queue''s setting.';
+comment on column schedule.retry_backoff is
+  'fixed, linear or exponential. Null uses the queue''s setting.';
+comment on column schedule.retry_factor is
+  'Base of exponential backoff. Null uses the queue''s setting.';
+comment on column schedule.retry_delay is
+  'Delay before the first retry. Null uses the queue''s setting.';
+comment on column schedule.retry_max_delay is
+  'Maximum retry delay, before jitter. Null uses the queue''s setting.';
+comment on column schedule.retry_jitter is
+  'Range of the uniform random factor applied to a retry delay. Null uses the queue''s setting.';
+comment on column schedule.group_key is 'Group of the job, or null.';
+comment on column schedule.dedup_key is
+  'A tick is skipped while a live job of the queue has this key.';
+comment on column schedule.headers is 'Headers of each job, to which schedule and tick are added.';
+comment on column schedule.payload is 'Payload of each job.';
+comment on column schedule.changed_at is 'Database time of creation or of the last change.';
+comment on column schedule.paused is 'Whether the schedule is paused; tick_at is then infinity.';
+comment on column schedule.tick_at is 'The first unprocessed tick.';
+comment on column schedule.due_at is 'When to process tick_at. A failure postpones it by a minute.';
+comment on column schedule.last_run_at is 'The last tick that enqueued a job.';
+comment on column schedule.last_job_id is 'The job enqueued for last_run_at.';
 comment on column schedule.last_skip_at is
-  'The last tick that made none: because of overlap, its dedup_key, or the queue''s policy.';
-comment on column schedule.last_error is 'Why no job could be made; null once one could.';
+  'The last tick skipped because of overlap, dedup_key or the queue''s policy.';
+comment on column schedule.last_error is 'Error of the last tick, or null after a success.';
 comment on table access_grant is
   'Capabilities given to roles. Written by grant_access and revoke_access, applied by '
   '_apply_grants.';
@@ -288,51 +301,53 @@ comment on table routine is
   'The functions as they were installed. Written by each installation and upgrade, read by doctor.';
 comment on column routine.signature is 'Name and argument types.';
 comment on column routine.hash is 'MD5 of body and attributes.';
-comment on type loose_end is 'What a removed job leaves to be done. Private.';
-comment on column loose_end.job_id is 'The job.';
-comment on column loose_end.queue_id is 'Its queue.';
-comment on column loose_end.dedup_key is 'A key that is free now; null: none.';
-comment on column loose_end.group_key is 'Its group; null: none, or one that is not to go on.';
-comment on column loose_end.awaited is 'Whether others may wait for its end.';
-comment on type claimed_job is 'A job under a lease, as claim answers it.';
-comment on column claimed_job.job_id is 'With token: names the lease in every settling call.';
-comment on column claimed_job.token is 'Raised by each claim of the job.';
+comment on type loose_end is 'The dedup key and group slot to release for a job. Private.';
+comment on column loose_end.job_id is 'Id of the job, or 0 if the item is only a free slot.';
+comment on column loose_end.queue_id is 'Id of the queue.';
+comment on column loose_end.dedup_key is 'The key to release, or null.';
+comment on column loose_end.group_key is
+  'The group to unpark; null if there is none or it is blocked.';
+comment on column loose_end.awaited is 'Whether the group may have parked jobs.';
+comment on type claimed_job is 'A leased job, as returned by claim.';
+comment on column claimed_job.job_id is 'Id of the job. With token, it identifies the lease.';
+comment on column claimed_job.token is 'Fencing token, increased by each claim of the job.';
 comment on column claimed_job.queue is 'Name of the queue.';
-comment on column claimed_job.payload is 'As the producer gave it.';
-comment on column claimed_job.headers is 'As the producer gave them; null if none.';
-comment on column claimed_job.attempt is '1 in the first run.';
-comment on column claimed_job.max_attempts is 'Runs in all.';
-comment on column claimed_job.priority is 'Higher runs first.';
-comment on column claimed_job.group_key is 'As the producer gave it; null if none.';
-comment on column claimed_job.run_at is 'When it was due.';
-comment on column claimed_job.enqueued_at is 'Database clock at enqueue.';
+comment on column claimed_job.payload is 'JSON payload from the producer.';
+comment on column claimed_job.headers is 'JSON object of metadata from the producer, or null.';
+comment on column claimed_job.attempt is 'Number of this attempt, starting at 1.';
+comment on column claimed_job.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column claimed_job.priority is 'Job priority; higher runs first.';
+comment on column claimed_job.group_key is 'Group of the job, or null.';
+comment on column claimed_job.run_at is 'When the job became due.';
+comment on column claimed_job.enqueued_at is 'Database time at enqueue.';
 comment on column claimed_job.lease_until is 'End of the lease.';
 comment on column claimed_job.observed_at is
-  'Database clock at the claim: lease_until - observed_at is the lease on the caller''s own clock.';
-comment on column claimed_job.last_error is 'Error of the last failed run; null if none.';
-comment on column claimed_job.parent_id is 'The job that it is a child of; null if none.';
+  'Database time at the claim. lease_until - observed_at is the length of the lease, independent '
+  'of the caller''s clock.';
+comment on column claimed_job.last_error is
+  'Error of the last failed attempt (at most 8192 characters), or null.';
+comment on column claimed_job.parent_id is 'Id of the parent job, or null.';
 comment on column claimed_job.children is
-  'How many children it had, all of which have ended: see child_results. Null: none yet.';
-comment on type job_count is 'How many jobs of a queue are in a state.';
+  'Number of children, all of which have ended (see child_results), or null if none.';
+comment on type job_count is 'The number of jobs of a queue in one state.';
 comment on column job_count.queue is 'Name of the queue.';
 comment on column job_count.state is
   'ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-comment on column job_count.count is 'How many.';
-comment on type queue_state is 'The state of a queue, as queue_stats answers it.';
+comment on column job_count.count is 'Number of jobs.';
+comment on type queue_state is 'Statistics of a queue, as returned by queue_stats.';
 comment on column queue_state.queue is 'Name of the queue.';
-comment on column queue_state.paused is 'Whether claims find nothing.';
+comment on column queue_state.paused is 'Whether the queue is paused.';
 comment on column queue_state.ready is
-  'Jobs that are due and under no lease, also while the queue is paused.';
-comment on column queue_state.scheduled is 'Jobs whose run time is to come.';
-comment on column queue_state.waiting is
-  'Jobs that wait for their turn in a group, or for other jobs.';
+  'Jobs that are due and not leased, even if the queue is paused.';
+comment on column queue_state.scheduled is 'Jobs with a future run time.';
+comment on column queue_state.waiting is 'Jobs that wait for a group slot or for other jobs.';
 comment on column queue_state.suspended is 'Jobs that wait for resume.';
 comment on column queue_state.running is 'Jobs under a lease.';
 comment on column queue_state.dead is 'Rows of dead_jobs.';
 comment on column queue_state.oldest_ready is
-  'For how long the first ready job has been due, or its last lease over; null if none is.';
+  'Time since the first ready job became due or its lease expired; null if no job is ready.';
 comment on column queue_state.done_last_minute is
   'Jobs finished or cancelled in the last minute; null if the queue keeps no history.';
 comment on column queue_state.dead_last_minute is 'Jobs that died in the last minute.';
 comment on column queue_state.exact is
-  'False if a figure reached the bound: it is a lower limit then.';
+  'False if a count reached the scan limit and is only a lower bound.';

@@ -1,15 +1,17 @@
--- _claim_grouped: claim, for a queue with groups. linked: whether jobs may wait for others, too.
+-- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
+-- have dependencies, and `together` that the caller is claim_group.
 --
--- Locks:  as claim; advisory locks on groups until the transaction ends, which are only tried,
---         hundreds of them if those in front have to wait; as _park_group_backlog.
--- Raises: 25001 above READ COMMITTED: an old snapshot does not show who has a group's places.
--- Notes:  Jobs are looked at in run order until n of them may run. Groups are judged under their
---         locks, by a statement that began later. Who gets one of a group's places has it until it
---         ends, through retries and releases. Jobs that have to wait are passed, and put out of the
---         way (_park_group_backlog) if they are many or the claim comes up short, so that an idle consumer is
---         told when their turn comes; others by _maintain_queue. What was ready may be in other hands
---         by now: then it answers fewer, or if none is left looks again, at more. together: see
---         claim_group.
+-- Locks:  the claimed rows (SKIP LOCKED); as _scan_candidates and _park_group_backlog, which can
+--         take hundreds of group locks.
+-- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
+-- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
+--         2. Evaluate dependencies.
+--         3. Select the next jobs of each group, in a snapshot taken under the group locks.
+--         4. Lease them. A job keeps its slot through retries and releases.
+--         5. If the claim is short or skipped many jobs, park the backlog, so that an idle consumer
+--            is notified when a slot is freed. _maintain_queue parks the rest.
+--         6. If concurrent claims took all candidates, or steps 2 or 5 may have exposed more,
+--            repeat for up to six rounds. The result can have fewer than n jobs.
 create or replace function _claim_grouped(
   queue text,
   worker text,
@@ -43,7 +45,7 @@ begin
   if target.paused or n is null or n < 1 then
     return;
   end if;
-  perform _require_read_committed('to claim from a queue with groups or limits');
+  perform _require_read_committed('claiming from a queue with groups or limits');
   tail := _queue_tail(target.id, clock);
 
   front := _scan_candidates(target, n, together, round);
@@ -59,7 +61,7 @@ begin
       target, front.groups, case when front.enough then front.shares end, tail, clock, null)
   end;
   if round > 2 or target.group_limit > 1 then
-    -- There may be more than n: others held what was found, or a group has several.
+    -- A widened scan or a group with several slots can yield more than n candidates.
     candidates := _order_candidates(front.free, candidates, target.group_limit = 1);
     ungrouped := front.free;
     front.free := '{}';
@@ -123,7 +125,7 @@ begin
     case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
 
   get diagnostics taken = row_count;
-  -- Of groups that were counted on, others may just have taken the next job.
+  -- A concurrent claim may have taken the next job of a group that the scan counted.
   short := taken < case when together or front.enough then 1 else n end;
   again := short and (evaluated or front.enough);
   if short and (round > 3 or not again) or front.passed > 200 then
@@ -138,5 +140,4 @@ begin
 end
 $$;
 
-comment on function _claim_grouped is
-  'claim, for a queue with groups. Private.';
+comment on function _claim_grouped is 'Claims up to n jobs from a queue with groups. Private.';

@@ -1,8 +1,8 @@
--- _claim_limited: claim, for a queue with max_running or rate_limit: as many as these leave.
+-- _claim_limited: claims as many of n jobs as max_running and rate_limit allow.
 --
 -- Locks:  as _lock_limit_usage and _claim_grouped.
 -- Raises: as _claim_grouped.
--- Notes:  One claim at a time; others get nothing meanwhile.
+-- Notes:  One claim per queue proceeds at a time. Concurrent claims return no rows.
 create or replace function _claim_limited(
   queue text,
   worker text,
@@ -23,7 +23,7 @@ begin
   if target.paused or n is null or n < 1 then
     return;
   end if;
-  perform _require_read_committed('to claim from a queue with groups or limits');
+  perform _require_read_committed('claiming from a queue with groups or limits');
   state := _lock_limit_usage(target);
   n := least(
     n,
@@ -49,4 +49,5 @@ begin
 end
 $$;
 
-comment on function _claim_limited is 'claim, for a queue with limits. Private.';
+comment on function _claim_limited is
+  'Claims as many of n jobs as max_running and rate_limit allow. Private.';

@@ -1,11 +1,10 @@
--- _evaluate_deps: finds out whether jobs have to wait for others. Those are put aside, or given up if they
--- have lost one; the rest may run. Answers how many.
+-- _evaluate_deps: evaluates the prerequisites of jobs and returns how many jobs may run. The others
+-- are parked, or cancelled or held according to on_dead.
 --
--- Locks:  their rows, skipping those that others hold; as _park_dependents and _apply_on_dead.
+-- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
 -- Raises: nothing.
--- Notes:  Once its row is locked a job can get no more children. That it may run is written down in
---         children, so that it is judged once, and claims can tell how many it had. Without a group
---         it is then as any other job.
+-- Notes:  A locked job cannot gain children. Storing their number in job.children marks the job as
+--         evaluated. If it has no group, turn becomes null and the plain claim can take it.
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
 language plpgsql
@@ -38,4 +37,5 @@ begin
 end
 $$;
 
-comment on function _evaluate_deps is 'Lets jobs run that need not wait for others. Private.';
+comment on function _evaluate_deps is
+  'Evaluates the prerequisites of jobs and returns how many jobs may run. Private.';

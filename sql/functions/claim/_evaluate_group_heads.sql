@@ -1,10 +1,9 @@
--- _evaluate_group_heads: has those judged that are next in line in some groups and may have to wait for
--- other jobs: until then they keep the place from those behind.
+-- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
 --
 -- Locks:  as _evaluate_deps.
 -- Raises: nothing.
--- Notes:  Looks again while some went away, for the next ones may be like them. Those that somebody
---         else holds stay as they are.
+-- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
+--         repeats up to ten times while it makes progress. Locked jobs stay unevaluated.
 create or replace function _evaluate_group_heads(target queue, groups text[])
 returns void
 language plpgsql
@@ -46,4 +45,4 @@ end
 $$;
 
 comment on function _evaluate_group_heads is
-  'Has those judged that are next in line in some groups. Private.';
+  'Evaluates the dependencies of the next jobs in each group. Private.';

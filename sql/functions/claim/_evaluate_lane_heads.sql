@@ -1,9 +1,9 @@
--- _evaluate_lane_heads: has the next n jobs of each lane judged that may have to wait for others.
+-- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
 -- Locks:  as _evaluate_deps.
 -- Raises: nothing.
--- Notes:  If too few of them may run it looks further, at a thousand at most: thousands may have
---         lost the one they waited for, and a claim that finds nothing ends a worker's round.
+-- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
+--         dependents, and an empty claim would make the worker sleep.
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -54,4 +54,4 @@ end
 $$;
 
 comment on function _evaluate_lane_heads is
-  'Judges the next jobs that may have to wait for others. Private.';
+  'Evaluates the dependencies of the next n jobs in each lane of a queue. Private.';

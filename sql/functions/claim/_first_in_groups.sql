@@ -1,10 +1,9 @@
--- _first_in_groups: the job that may run next in each of some groups that have one place, as
--- _next_in_groups has it.
+-- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  In most groups nobody runs, was given back, waits or was let go: then it is the first in
---         the line. To ask that first halves the time.
+-- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
+--         and is not blocked runs its first job. Other groups use _next_in_groups.
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -69,4 +68,4 @@ end
 $$;
 
 comment on function _first_in_groups is
-  'The job that may run next in each of some groups with one place. Private.';
+  'Returns the ctid of the next runnable job of each group, for group_limit = 1. Private.';

@@ -1,4 +1,4 @@
--- _limit_lock_key: the key of the advisory lock that a claim of a queue with limits holds.
+-- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8,4 +8,5 @@ language sql
 stable
 return queue_id # ('throttle'::regclass::bigint << 31);
 
-comment on function _limit_lock_key is 'Key of the lock of a queue with limits. Private.';
+comment on function _limit_lock_key is
+  'Returns the key of the advisory lock that serializes claims under limits. Private.';

@@ -1,8 +1,8 @@
--- _lock_group_batch: the jobs of one group that may run together, in order: where their rows are.
+-- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
 --
--- Locks:  their rows; as _unpark_group_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  The caller holds the group's lock, and has found that its first job may run.
+-- Notes:  The caller holds the group lock and has checked that the group's first job may run.
 create or replace function _lock_group_batch(
   target queue,
   group_key text,
@@ -28,14 +28,14 @@ begin
   batch := _next_in_groups(
     target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
   if target.group_limit > 1 then
-    -- The first ones may be due later, and leave a place to others.
+    -- Leading jobs that cannot run yet do not block the remaining slots.
     batch := batch[(
       select min(u.idx)
       from unnest(batch) with ordinality u (ctid, idx)
       where u.ctid is not null):];
   end if;
   batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
-  -- None may come before one that somebody else holds.
+  -- To preserve the order, end the batch at the first job that cannot be locked.
   locked := _try_lock_ready(batch, n, _now());
   return batch[:coalesce((
     select min(u.idx) - 1
@@ -44,4 +44,5 @@ begin
 end
 $$;
 
-comment on function _lock_group_batch is 'The next jobs of one group that may run together. Private.';
+comment on function _lock_group_batch is
+  'Locks up to n consecutive runnable jobs of a group and returns their ctids. Private.';

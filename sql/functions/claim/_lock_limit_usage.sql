@@ -1,14 +1,15 @@
--- _lock_limit_usage: which leases of a queue with limits still run, and which starts still count.
+-- _lock_limit_usage: returns the leases and recent starts that count toward a queue's limits. It
+-- returns null if another claim holds the limit lock.
 --
--- Locks:  an advisory lock on the queue until the transaction ends, only tried: null if another
---         claim has it. Rows of jobs whose lease ran out, skipping those that others hold.
+-- Locks:  tries _limit_lock_key, held until the transaction ends; the rows of jobs with an expired
+--         lease (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  Exact under any race: no other claim is open, and all that were have committed before the
---         statements here began. An ack, a release or a renewal that is still open counts as
---         running. A lease that ran out is ended for good before its place is given away: a
---         heartbeat that is just waiting for the row would otherwise renew it.
---         Without a row, as when a limit was set just now, all jobs of the queue are looked at
---         once. A claim that was open meanwhile is not seen.
+-- Notes:  The count is exact because every earlier claim ended before these statements began. A job
+--         with an uncommitted ack, release or heartbeat counts as running. An expired lease is
+--         backdated before its capacity is reused, so that a heartbeat that is waiting for the row
+--         cannot renew it.
+--         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
+--         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
 returns throttle
 language plpgsql
@@ -79,5 +80,4 @@ end
 $$;
 
 comment on function _lock_limit_usage is
-  'Leases and starts that count for the limits of a queue; null while another claim is at it. '
-  'Private.';
+  'Returns the leases and recent starts that count toward a queue''s limits. Private.';

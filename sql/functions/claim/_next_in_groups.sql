@@ -1,15 +1,15 @@
--- _next_in_groups: the jobs that may run next in groups whose locks the caller holds: where their
--- rows are, for a job that is replaced meanwhile may be of another group.
+-- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
 --
--- Locks:  none.
+-- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Raises: nothing.
--- Notes:  Sees what its caller's statement sees, which must have begun under the locks. First come
---         those that have begun before: others may be waiting for them. Then the line. Who is not
---         due, or waits to be let go (_park_group_backlog), or was let go after the clock was read, keeps the
---         place from those behind, and so does who may have to wait for other jobs and has not been
---         judged (_evaluate_group_heads). So does who has expired, if its death will block the group.
---         shares: at most so many of each; null: as may be. run: so many at once, if there is a
---         place at all; null in the place of one that cannot run yet.
+-- Notes:  Ids would not do, because a replaced job keeps its id but can change its group.
+--         Jobs that have run before come first, since others may wait for them; the rest follow in
+--         group order. These jobs use up a slot without being returned:
+--         * a slot holder that is not due, or a job unparked after `clock`;
+--         * a job parked for a slot, or one whose dependencies are not evaluated;
+--         * an expired job, if its death will block the group.
+--         shares, if not null, limits the jobs per group. `run` requests a batch of that size from
+--         a group with a free slot, with null for each job that cannot run yet.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -119,4 +119,4 @@ end
 $$;
 
 comment on function _next_in_groups is
-  'Jobs that may run next in the given groups of a queue. Private.';
+  'Returns the ctids of the jobs that may run next in the given groups. Private.';

@@ -1,9 +1,9 @@
--- _order_candidates: free jobs, and those that may run next in their groups, in the order in which claims
--- take them: by priority and run time, but within a group as they are given.
+-- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The first one of a group has the place of the group's highest, and so on.
+-- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
+--         job takes the sort position of its highest-ranked job, and so on.
 create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
 returns tid[]
 language plpgsql
@@ -46,4 +46,5 @@ begin
 end
 $$;
 
-comment on function _order_candidates is 'Jobs in the order in which claims take them. Private.';
+comment on function _order_candidates is
+  'Merges ungrouped jobs (free) and grouped candidates into claim order. Private.';

@@ -1,13 +1,13 @@
--- _scan_candidates: the jobs at the front of a queue, in run order, until there are enough for a claim of n:
--- those without a group, and the groups of the others.
+-- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  advisory locks on groups until the transaction ends, which are only tried.
+-- Locks:  tries the group locks, held until the transaction ends.
 -- Raises: nothing.
--- Notes:  A group counts for as many jobs as were met of it and may run at once: its share.
---         together: see claim_group.
---         In later rounds others held what was found. The second one looks no further: mostly they
---         have just taken it, and that can be seen now. The next ones do.
---         Groups are told apart by the keys of their locks: numbers are compared sooner than texts.
+-- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
+--         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
+--         whether the scan reached its target (enough). `together` is set for claim_group.
+--         Round 2 scans no further than round 1, because the competing claim has usually committed
+--         by then. Later rounds widen the scan. Groups are compared by lock key, which is cheaper
+--         than comparing text.
 create or replace function _scan_candidates(
   target queue,
   n integer,
@@ -70,7 +70,7 @@ begin
     ) r
   loop
     if ready.runs then
-      -- One in front of the others says that its group, which has one place, is busy.
+      -- A running job occupies its group's only slot.
       busy := busy || ready.key;
       continue;
     end if;
@@ -93,7 +93,7 @@ begin
         shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
-        -- It has its share, or another claim is looking at it just now.
+        -- The group has reached its limit, or another claim holds its lock.
         busy := busy || ready.key;
       end if;
     end if;
@@ -105,4 +105,5 @@ begin
 end
 $$;
 
-comment on function _scan_candidates is 'What is at the front of a queue, for a claim. Private.';
+comment on function _scan_candidates is
+  'Scans a queue in claim order until it has enough candidates for n jobs. Private.';

@@ -1,6 +1,6 @@
--- _try_lock_ready: the first n of these jobs, in their order, whose rows nobody else holds.
+-- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
--- Locks:  their rows, skipping those that others hold.
+-- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
 create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
 returns tid[]
@@ -29,4 +29,5 @@ begin
 end
 $$;
 
-comment on function _try_lock_ready is 'Jobs whose rows can be had at once. Private.';
+comment on function _try_lock_ready is
+  'Locks the first n of the jobs that are claimable and returns their ctids. Private.';

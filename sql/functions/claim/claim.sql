@@ -1,16 +1,13 @@
--- claim: takes up to n ready jobs of a queue under a lease, in run order: priority, run time, id.
--- Each job goes to one claimant at a time.
+-- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  the claimed rows, skipping those that others hold.
--- Raises: JQ001 no such queue; 22023 null queue, empty worker label or bad visibility_timeout.
--- Notes:  Settle each job with (job_id, token) before lease_until. n <= 0 or null claims nothing.
---         The scan of each lane starts at its mark, so it does not meet the jobs already done. The
---         candidates are an array of row addresses and the planner is pinned: it cannot become
---         anything but range scans of job_claim, whatever the statistics say. A row that changed
---         since this statement's snapshot is left for the next claim.
---         In a queue with groups, _claim_grouped goes on from there, with limits _claim_limited.
---         A paused queue gives nothing, and is looked after all the same.
---         A session's claims also keep house (_maintain_queue), at most every 50 ms for each queue.
+-- Locks:  the claimed rows (SKIP LOCKED).
+-- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
+--         visibility_timeout; as _claim_grouped.
+-- Notes:  Runs _maintain_queue first, even for a paused queue. Queues with limits continue in
+--         _claim_limited, and queues with groups in _claim_grouped.
+--         Each lane is scanned from its watermark, which skips the index entries of finished jobs.
+--         The ctid array and the planner settings force range scans of job_claim regardless of
+--         statistics. A row that changed after the statement's snapshot is left for the next claim.
 create or replace function claim(
   queue text,
   worker text,
@@ -51,7 +48,9 @@ begin
     visibility_timeout := _fixed_interval(visibility_timeout);
     if not coalesce(octet_length(worker) between 1 and 200, false) then
       raise exception 'worker must be a label of 1 to 200 bytes'
-        using errcode = '22023', hint = 'For example host and process id.';
+        using errcode = '22023',
+          detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+          hint = 'Use the host name and process id, for example.';
     end if;
   end if;
 
@@ -60,7 +59,7 @@ begin
   then
     perform _maintain_queue(target.id);
     clock := _now();
-    -- A schedule may have made the queue's first job with a group.
+    -- A schedule may have enqueued the queue's first job with a group.
     target.waits := target.waits or exists (
       select from lane l
       where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
@@ -136,7 +135,9 @@ end
 $$;
 
 comment on function claim is
-  'Takes up to n ready jobs of the queue under a lease of visibility_timeout (default: the '
-  'job''s), highest priority first, then by run time and id; none while the queue is paused. '
-  'worker: a label of 1 to 200 bytes. Answers claimed_job rows in that order; none if nothing is '
-  'ready or n <= 0. Each claim raises the job''s token and attempt. Errors: JQ001, 22023.';
+  'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
+  'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
+  'no rows if no job is ready, the queue is paused, or n is null or less than 1. Each claim '
+  'increases the job''s token and attempt. Settle each job with its job_id and token before '
+  'lease_until. Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups or '
+  'limits.';

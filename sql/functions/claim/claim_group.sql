@@ -1,11 +1,10 @@
--- claim_group: takes up to n jobs of one group under a lease, in their order, for a handler that
--- does them together.
+-- claim_group: leases up to n consecutive jobs of one group as a batch.
 --
 -- Locks:  as claim.
 -- Raises: as claim; 25001 above READ COMMITTED.
--- Notes:  The first ready job whose group has a free place decides. Each job of the run counts
---         towards group_limit: the rest of the group waits until fewer than that are left of it.
---         What is retried or released of it comes again before them.
+-- Notes:  The first ready job whose group has a free slot selects the group. Every job of the batch
+--         counts toward group_limit, so the group waits until fewer than that remain. Retried and
+--         released jobs run again before the rest of the group.
 create or replace function claim_group(
   queue text,
   worker text,
@@ -49,6 +48,6 @@ end
 $$;
 
 comment on function claim_group is
-  'Takes up to n jobs of one group under a lease, in their order, for a handler that does them '
-  'together: settle them in that order. Jobs without a group come together, too. Answers as claim. '
-  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+  'Leases up to n jobs of one group for a batch handler and returns them in group order. Settle '
+  'them in that order. Jobs without a group are batched with each other. The arguments and columns '
+  'are as in claim. Errors: JQ001, 22023; 25001 above READ COMMITTED.';

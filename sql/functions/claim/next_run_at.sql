@@ -1,11 +1,9 @@
--- next_run_at: when the queue's next unclaimed job is due, or the next tick of a schedule.
+-- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
 --
 -- Locks:  none.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  For a consumer that wants to sleep until then. Leases that may run out earlier are not
---         counted: claims find those by polling. Jobs waiting at infinity are not due, and
---         nothing is while the queue is paused. Nor does a job count that was given back and whose
---         group waits for another one.
+-- Raises: JQ001 if the queue does not exist; 22023 if it is null.
+-- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
+--         suspended jobs are ignored, as are those for which _blocked_in_group is true.
 create or replace function next_run_at(queue text)
 returns timestamptz
 language plpgsql
@@ -46,5 +44,5 @@ end
 $$;
 
 comment on function next_run_at is
-  'When the queue''s next unclaimed job is due, or its schedules make one: a past instant if one '
-  'is ready, null if there is none or the queue is paused. Errors: JQ001, 22023.';
+  'Returns when the queue''s next unclaimed job or schedule tick is due. The time is in the past '
+  'if a job is ready, and null if nothing is pending or the queue is paused. Errors: JQ001, 22023.';

@@ -1,9 +1,9 @@
--- pop: claims up to n jobs and ends them at once: each runs at most once.
+-- pop: claims and immediately acks up to n jobs, for at-most-once delivery.
 --
--- Locks:  as claim; as _finish_jobs.
--- Raises: JQ001 no such queue; 22023 for a null queue.
--- Notes:  If the caller dies after its commit, the jobs are gone. In a transaction that rolls back
---         they stay. The lease only has to outlast this call, however short the queue's may be.
+-- Locks:  as claim and ack_many.
+-- Raises: as claim.
+-- Notes:  The jobs are lost if the caller crashes after committing; a rollback restores them. The
+--         lease is fixed because the queue's own could expire during this call.
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -28,5 +28,5 @@ end
 $$;
 
 comment on function pop is
-  'Takes up to n ready jobs and ends them at once, in run order: at most once. Answers '
-  'claimed_job rows; none if nothing is ready or n <= 0. Errors: JQ001, 22023.';
+  'Claims and immediately acks up to n ready jobs, for at-most-once delivery. Returns the same '
+  'rows as claim. Errors: JQ001, 22023.';

@@ -1,13 +1,12 @@
--- wait_begin: declares this session an idle consumer of a queue, so that producers notify it.
+-- wait_begin: registers the session as an idle consumer, so that producers notify it.
 --
--- Locks:  a shared session-level advisory lock on the queue, until wait_end or the session's end.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  The order that loses no wake-up: wait_begin, LISTEN on the answered channel, claim once
---         more, sleep, wait_end. LISTEN once a session is enough. What is committed between a
---         producer's test and that last claim is found by polling, which is never left out: the
---         notification is what is fast, the poll what is correct.
---         The lock outlives a ROLLBACK, as LISTEN does not: call both outside a transaction block.
---         Not through a pooler in transaction mode: the lock would stay with the server session.
+-- Locks:  the queue's idle lock in shared mode, until wait_end or the end of the session.
+-- Raises: JQ001 if the queue does not exist; 22023 if it is null.
+-- Notes:  Call wait_begin, LISTEN (once per session), claim again, sleep, and call wait_end. Always
+--         poll as well: a producer that tested the lock before wait_begin can commit after that
+--         claim without notifying.
+--         A rollback undoes LISTEN but not the lock, so run both outside a transaction block. Do
+--         not use a pooler in transaction mode, where the lock stays with the server session.
 create or replace function wait_begin(queue text)
 returns text
 language plpgsql
@@ -24,6 +23,6 @@ end
 $$;
 
 comment on function wait_begin is
-  'Declares this session an idle consumer: from now on producers of the queue notify. Answers the '
-  'channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. Errors: '
-  'JQ001, 22023.';
+  'Registers the session as an idle consumer, so that producers of the queue send notifications. '
+  'Returns the channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. '
+  'Errors: JQ001, 22023.';

@@ -1,7 +1,7 @@
--- wait_end: the session is no longer an idle consumer of the queue.
+-- wait_end: undoes one wait_begin of this session.
 --
--- Locks:  lets go one wait_begin's lock.
--- Raises: JQ001 no such queue; JQ004 without a wait_begin; 22023 for null.
+-- Locks:  releases the queue's idle lock once.
+-- Raises: JQ001 if the queue does not exist; JQ004 without a wait_begin; 22023 for a null queue.
 create or replace function wait_end(queue text)
 returns void
 language plpgsql
@@ -14,7 +14,7 @@ declare
   target constant queue := _find_queue(queue);
 begin
   if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
-    raise exception 'this session does not wait on the queue'
+    raise exception 'this session is not waiting on the queue'
       using errcode = 'JQ004',
         detail = format('queue "%s"', queue),
         hint = 'Call wait_begin first, once for each wait_end, in the same session.';
@@ -23,5 +23,5 @@ end
 $$;
 
 comment on function wait_end is
-  'Ends one wait_begin of this session: producers need not notify it any more. Errors: JQ001, '
-  'JQ004, 22023.';
+  'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
+  'Errors: JQ001, JQ004, 22023.';

@@ -1,4 +1,4 @@
--- _array_bounds: array_dims that tells an empty array from none: '[1:]' against null.
+-- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -13,4 +13,5 @@ begin
 end
 $$;
 
-comment on function _array_bounds is 'Dimensions of an array, ''[1:]'' for an empty one. Private.';
+comment on function _array_bounds is
+  'Returns array_dims, but ''[1:]'' for an empty array. Private.';

@@ -1,5 +1,5 @@
--- _array_select: the elements of an array at some places, in that order; null for a null array. All of them
--- if places is null.
+-- _array_select: returns the elements at the given indexes, in that order. If either argument is
+-- null, it returns elements unchanged.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -18,4 +18,5 @@ begin
 end
 $$;
 
-comment on function _array_select is 'Elements of an array at some places. Private.';
+comment on function _array_select is
+  'Returns the elements at the given indexes, in that order. Private.';

@@ -1,4 +1,4 @@
--- _cleanup_item: what a job that is being removed leaves to be done; null if nothing.
+-- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -15,4 +15,5 @@ immutable
 return case when dedup_key is not null or awaited
   then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
-comment on function _cleanup_item is 'What a removed job leaves to be done; null: nothing. Private.';
+comment on function _cleanup_item is
+  'Returns the dedup key and group slot to release for a job, or null. Private.';

@@ -1,10 +1,9 @@
--- _find_queue: the current version of a queue, by name.
+-- _find_queue: returns the current version of the named queue.
 --
 -- Locks:  none.
--- Raises: 22023 if the name is null; JQ001 if there is no such queue.
--- Notes:  The collation is said because an argument brings the one of the caller's column along.
---         enqueue and claim look for themselves, in the query that fetches what else they need, and
---         come here for the error.
+-- Raises: 22023 if the name is null; JQ001 if the queue does not exist.
+-- Notes:  The collation is explicit because an argument carries that of the caller's column.
+--         enqueue and claim read the queue in their own statements and call this for the error.
 create or replace function _find_queue(queue text)
 returns queue
 language plpgsql
@@ -24,9 +23,8 @@ begin
   raise exception 'no such queue'
     using errcode = 'JQ001',
       detail = format('queue "%s"', left(queue, 200)),
-      hint = 'Make it with create_queue.';
+      hint = 'Create it with create_queue.';
 end
 $$;
 
-comment on function _find_queue is
-  'The queue with that name in its current version; JQ001 if there is none. Private.';
+comment on function _find_queue is 'Returns the current version of the named queue. Private.';

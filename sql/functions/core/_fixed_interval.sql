@@ -1,9 +1,10 @@
--- _fixed_interval: a duration without days and months, which would depend on the caller's time zone: '120
--- days' is an hour short where the clocks change in between.
+-- _fixed_interval: converts a duration to hours, minutes and seconds.
 --
 -- Locks:  none.
 -- Raises: nothing; the duration has passed _check_duration.
--- Notes:  A day is 24 hours, a month 30 days, a year 365.25 days.
+-- Notes:  Days and months depend on the session's time zone: '120 days' is an hour shorter if
+--         daylight saving time begins within it. Here a day is 24 hours, a month 30 days and a year
+--         365.25 days.
 create or replace function _fixed_interval(duration interval)
 returns interval
 language sql
@@ -11,5 +12,4 @@ immutable
 return make_interval(secs => date_part('epoch', duration));
 
 comment on function _fixed_interval is
-  'The duration in hours, minutes and seconds: a day is 24 hours, a month 30 days, a year 365.25 '
-  'days. Private.';
+  'Converts a duration to hours, minutes and seconds. Private.';

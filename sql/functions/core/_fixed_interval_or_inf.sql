@@ -1,4 +1,4 @@
--- _fixed_interval_or_inf: as _fixed_interval, for a duration that may be infinite.
+-- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
 -- Locks:  none.
 -- Raises: nothing; the duration has passed _check_duration.
@@ -8,4 +8,5 @@ language sql
 immutable
 return case when isfinite(duration) then _fixed_interval(duration) else duration end;
 
-comment on function _fixed_interval_or_inf is '_fixed_interval, but infinity stays. Private.';
+comment on function _fixed_interval_or_inf is
+  'Applies _fixed_interval unless the duration is infinite. Private.';

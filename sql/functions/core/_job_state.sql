@@ -1,8 +1,9 @@
--- _job_state: what to answer about a job that a control function cannot change.
+-- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
 --
 -- Locks:  none.
 -- Raises: 22023 if job_id is null.
--- Notes:  A lease that ran out still counts as running: the job is a sweep's to bring back.
+-- Notes:  Control functions return this when they cannot change a job. Unlike the jobs view, it
+--         treats an expired lease as running, because only a sweep may recover the job.
 create or replace function _job_state(job_id bigint)
 returns text
 language plpgsql
@@ -32,4 +33,4 @@ end
 $$;
 
 comment on function _job_state is
-  'running, waiting, suspended, scheduled, ready or, if there is no such live job, gone. Private.';
+  'Returns running, waiting, suspended, scheduled, ready or gone for a job. Private.';

@@ -1,4 +1,4 @@
--- _lost_or_gone: what to answer about a job that the caller does not hold.
+-- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -18,4 +18,5 @@ begin
 end
 $$;
 
-comment on function _lost_or_gone is '''lost'' if the job lives, else ''gone''. Private.';
+comment on function _lost_or_gone is
+  'Returns the outcome for a stale lease: lost if the job is live, else gone. Private.';

@@ -1,15 +1,14 @@
--- _now: the one clock. Leases, due times and marks compare with nothing else, so tests can replace
--- this function and thereby move time.
+-- _now: returns the time used for all leases, run times and watermarks.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  clock_timestamp, not now(): now() stands still in a long transaction, and a lease counted
---         from it would be short by the transaction's age.
---         In SQL, parsed when it is created: callers inline it, and no search_path can touch it.
+-- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
+--         transaction's age. Tests replace this function to control time.
 create or replace function _now()
 returns timestamptz
 language sql
 volatile
 return clock_timestamp();
 
-comment on function _now is 'Database clock: the only one that decides anything. Private.';
+comment on function _now is
+  'Returns the time used for all leases, run times and watermarks. Private.';

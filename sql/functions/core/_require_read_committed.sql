@@ -1,5 +1,5 @@
--- _require_read_committed: refuses a transaction whose snapshot may be older than what it changes.
--- what: which call it is, for the message.
+-- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
+-- operation in the error message.
 --
 -- Locks:  none.
 -- Raises: 25001.
@@ -11,12 +11,12 @@ set search_path from current
 as $$
 begin
   if current_setting('transaction_isolation') <> 'read committed' then
-    raise exception '% needs a READ COMMITTED transaction', what
+    raise exception '% requires a READ COMMITTED transaction', what
       using errcode = '25001',
-        hint = 'An old snapshot does not show what others have changed meanwhile.';
+        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
   end if;
 end
 $$;
 
 comment on function _require_read_committed is
-  'Refuses (25001) a transaction above READ COMMITTED. Private.';
+  'Rejects any isolation level other than READ COMMITTED. Private.';

@@ -1,10 +1,10 @@
--- _wal_timeline: how often this server has taken over from another, or was recovered to a point in
--- time. What it had not received by then, or came after that point, it may number anew.
+-- _wal_timeline: returns the server's WAL timeline, counted from 0.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The server counts its timelines from 1, and names its WAL files by them. 0 also where it
---         does not tell (Aurora).
+-- Notes:  The timeline rises with each promotion or point-in-time recovery, after which the server
+--         can reissue ids and tokens from lost commits. Returns 0 if the server does not expose WAL
+--         file names (Aurora).
 create or replace function _wal_timeline()
 returns bigint
 language plpgsql
@@ -20,5 +20,4 @@ exception
 end
 $$;
 
-comment on function _wal_timeline is
-  'How often this server took over from another, or was recovered. Private.';
+comment on function _wal_timeline is 'Returns the server''s WAL timeline, counted from 0. Private.';

@@ -1,4 +1,5 @@
--- _written_by_this_xact: whether this transaction has written a row, by its xmin; not if a savepoint stood between.
+-- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
+-- a row written in a subtransaction.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8,4 +9,5 @@ language sql
 stable
 return xmin = pg_current_xact_id()::xid;
 
-comment on function _written_by_this_xact is 'Whether this transaction has written a row. Private.';
+comment on function _written_by_this_xact is
+  'Returns whether xmin is the current top-level transaction. Private.';

@@ -1,14 +1,12 @@
--- _add_dependencies: lets jobs that were just inserted wait until others have ended.
+-- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
--- Locks:  the rows of the others, let go at once: whoever is just ending one is waited for. Until
---         the transaction ends the shared lock of those who have named jobs (_link_lock_key), for which
---         nobody waits.
--- Raises: JQ003 one of them is no live job; JQ004 they could come to wait for each other.
--- Notes:  A job also waits for its children, which may come at any time. So that no circle can
---         arise, not even from what two transactions do at once, jobs may depend on those of older
---         trees, and children of one parent on their elder siblings.
---         From here on the others may end: they are not held up. So they are linked whether they
---         are still there or not. The commit marks them, or finds them gone (_flag_linked).
+-- Locks:  as _require_live_jobs.
+-- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise.
+-- Notes:  A parent waits for its children and can gain more at any time. To rule out cycles even
+--         between concurrent transactions, a job may depend only on jobs of older trees and on its
+--         older siblings.
+--         The dependencies do not stay locked and can end before the commit. They are linked
+--         regardless; at commit, _flag_linked flags them or finds that they have ended.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
 returns void
 language plpgsql
@@ -33,10 +31,10 @@ begin
     and (o.parent_id = j.parent_id and o.id < j.id) is not true
   limit 1;
   if found then
-    raise exception 'the jobs could come to wait for each other'
+    raise exception 'depends_on could create a dependency cycle'
       using errcode = 'JQ004',
-        detail = format('job %s is to depend on job %s', wrong.id, wrong.on_id),
-        hint = 'A child may depend on elder siblings and on jobs of older trees.';
+        detail = format('job %s cannot depend on job %s', wrong.id, wrong.on_id),
+        hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
   for lane in
     select distinct j.lane_id from job j where j.id = any (ids)
@@ -66,4 +64,5 @@ begin
 end
 $$;
 
-comment on function _add_dependencies is 'Lets new jobs wait for others. Private.';
+comment on function _add_dependencies is
+  'Makes newly inserted jobs wait for the jobs in depends_on. Private.';

@@ -1,10 +1,8 @@
--- _attach_children: makes jobs that were just inserted children of a live job, which then waits for them.
+-- _attach_children: makes newly inserted jobs the children of a live job.
 --
--- Locks:  the parent's row against its removal until the transaction ends, as a foreign key would:
---         its heartbeats go on, its ack waits. Rows of the jobs, which are new.
--- Raises: JQ003 no such live job.
--- Notes:  The parent is marked by the commit (link), at once if this transaction has written it
---         anyway.
+-- Locks:  the parent's row FOR KEY SHARE, which blocks its ack but not its heartbeats.
+-- Raises: JQ003 if the parent is not a live job.
+-- Notes:  The parent is flagged at commit, or at once if this transaction already wrote its row.
 create or replace function _attach_children(ids bigint[], parent_id bigint)
 returns void
 language plpgsql
@@ -28,10 +26,10 @@ begin
     for key share;
     exit when found;
     if _lost_or_gone(_attach_children.parent_id) = 'gone' then
-      raise exception 'no such live job to be the parent'
+      raise exception 'parent_id is not a live job'
         using errcode = 'JQ003',
           detail = format('job %s', _attach_children.parent_id),
-          hint = 'It has ended, or never was. Add children before it does.';
+          hint = 'The job has ended or never existed. Add children before the parent ends.';
     end if;
   end loop;
   perform _add_lane(parent.lane_id, linked => true);
@@ -48,4 +46,5 @@ begin
 end
 $$;
 
-comment on function _attach_children is 'Makes new jobs children of a live one. Private.';
+comment on function _attach_children is
+  'Makes newly inserted jobs the children of a live job. Private.';

@@ -1,5 +1,5 @@
--- _defer_link_flag: keeps in mind that this transaction is to mark a job when it commits
--- (_link_committed). Answers whether it was not to do so before.
+-- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
+-- scheduled.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -21,4 +21,4 @@ begin
 end
 $$;
 
-comment on function _defer_link_flag is 'Has a job marked at the commit. Private.';
+comment on function _defer_link_flag is 'Schedules _flag_linked for a job at commit. Private.';

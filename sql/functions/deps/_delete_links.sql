@@ -1,7 +1,6 @@
--- _delete_links: removes what is known of the children of jobs that have ended for good, and of what they
--- depended on.
+-- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
--- Locks:  the rows, skipping those that others hold: whoever ends a child of a job that is lost.
+-- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
 -- Raises: nothing.
 create or replace function _delete_links(ids bigint[])
 returns void
@@ -20,4 +19,5 @@ begin
 end
 $$;
 
-comment on function _delete_links is 'Removes the links of jobs that have ended for good. Private.';
+comment on function _delete_links is
+  'Deletes the links from permanently ended jobs to their children and dependencies. Private.';

@@ -1,4 +1,4 @@
--- _failed_dependency: a job that this one has waited for in vain, and that keeps it from running; null: none.
+-- _failed_dependency: returns a dead or cancelled job that prevents this job from running, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -24,4 +24,5 @@ begin
 end
 $$;
 
-comment on function _failed_dependency is 'A lost job that keeps another one from running. Private.';
+comment on function _failed_dependency is
+  'Returns a dead or cancelled job that prevents this job from running, or null. Private.';

@@ -1,12 +1,10 @@
--- _flag_linked: marks jobs that have been linked to others, so that whoever ends them sees it, and
--- claims look more closely at those that now have to wait.
+-- _flag_linked: sets job.linked, so that claims evaluate the jobs and settling updates their links.
 --
--- Locks:  the rows, in id order; as _park_dependents and _unpark_dependents.
--- Raises: 40001 above READ COMMITTED, if one of them was changed since the snapshot.
--- Notes:  Called at the commit. A job that is gone by then has ended while the transaction was
---         open: those that wait for it are let go, and what has become of it is taken from the row
---         that whoever lost it has left (_record_link_outcome).
---         One that is only waited for is judged with that, and stays in the line of its group.
+-- Locks:  the job rows, in id order; as _park_dependents and _unpark_dependents.
+-- Raises: 40001 above READ COMMITTED, if a job changed after the snapshot.
+-- Notes:  Normally runs at commit. If a job has ended in the meantime, its outcome is copied from
+--         its tombstone (see table link) and its dependents are unparked. A job without children or
+--         dependencies counts as evaluated and keeps its position in its group.
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -52,4 +50,5 @@ begin
 end
 $$;
 
-comment on function _flag_linked is 'Marks jobs as linked to others. Private.';
+comment on function _flag_linked is
+  'Sets job.linked, so that claims evaluate the jobs and settling updates their links. Private.';

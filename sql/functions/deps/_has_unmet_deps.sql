@@ -1,8 +1,8 @@
--- _has_unmet_deps: whether a job has to wait for another one, or is not to run because it has lost one.
+-- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Sees what the caller's statement sees.
+-- Notes:  Stable, so it uses the snapshot of the calling statement.
 create or replace function _has_unmet_deps(job_id bigint, on_dead text)
 returns boolean
 language plpgsql
@@ -26,4 +26,5 @@ begin
 end
 $$;
 
-comment on function _has_unmet_deps is 'Whether a linked job is not to run yet. Private.';
+comment on function _has_unmet_deps is
+  'Returns whether an unfinished or failed job prevents this job from running. Private.';

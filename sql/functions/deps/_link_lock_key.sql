@@ -1,5 +1,4 @@
--- _link_lock_key: the key of the advisory lock that every open transaction holds which has named jobs
--- that others depend on.
+-- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -9,4 +8,5 @@ language sql
 stable
 return 'link'::regclass::bigint << 31;
 
-comment on function _link_lock_key is 'Key of the lock of open producers of links. Private.';
+comment on function _link_lock_key is
+  'Returns the key of the advisory lock held by transactions that used depends_on. Private.';

@@ -1,9 +1,8 @@
--- _link_new_jobs: gives jobs that were just inserted their parent, and others to wait for.
+-- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
 -- Locks:  as _attach_children and _add_dependencies.
--- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job is to move into another's tree.
--- Notes:  A replaced job keeps its parent, and the jobs that wait for it. What it depended on
---         itself is said anew.
+-- Raises: as _attach_children and _add_dependencies; JQ004 if a replaced job would gain a parent.
+-- Notes:  A replaced job keeps its parent and its dependents. Its own dependencies are replaced.
 create or replace function _link_new_jobs(
   ids bigint[],
   parent_id bigint,
@@ -29,7 +28,7 @@ begin
     raise exception 'a job that is replaced cannot become a child'
       using errcode = 'JQ004',
         detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
-        hint = 'Others may wait for it, and it would wait for them. Cancel it first.';
+        hint = 'Its existing dependents could form a cycle. Cancel the job first.';
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
     update job j
@@ -49,4 +48,5 @@ begin
 end
 $$;
 
-comment on function _link_new_jobs is 'Gives new jobs their parent and others to wait for. Private.';
+comment on function _link_new_jobs is
+  'Sets the parent, dependencies and on_dead of newly inserted jobs. Private.';

@@ -1,13 +1,12 @@
--- _park_dependents: puts jobs out of the way of claims that have to wait for others.
+-- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
--- Locks:  their rows, and for each one that it waits for, skipping those that others hold; as
---         _unpark_group_jobs.
+-- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  A job may only wait if whoever ends the wait will see it: so the one that it waits for is
---         locked and marked first, as in _park_group_backlog. Of several it is the youngest, which is likely
---         to end last: a parent of 10,000 is then judged anew a few times, not 10,000. If all of
---         them are just being ended, the job stays where it is, for the next claim to judge.
---         It gives up its place in its group: those that it waits for may be of the same.
+-- Notes:  The prerequisite (a child or dependency) is locked and flagged first, so that the
+--         transaction that ends it sees the parked job. The one with the highest id is chosen
+--         because it is likely to end last: a parent of 10,000 children is then evaluated only a
+--         few times. If all prerequisites are locked, the job is left for the next claim.
+--         A parked job releases its group slot, since its prerequisites may be in the same group.
 create or replace function _park_dependents(ids bigint[])
 returns void
 language plpgsql
@@ -49,8 +48,8 @@ begin
   if waiting is null then
     return;
   end if;
-  -- Anew each time, so that whoever ends one with an older snapshot fails instead of missing us.
-  -- Those that wait for nobody are judged with that, and stay in the line of their group.
+  -- Rewrite the flag, so that a deleter with an older snapshot fails instead of missing the job.
+  -- A job without prerequisites counts as evaluated and keeps its position in its group.
   update job j
   set linked = true,
     children = case when not exists (select from link l where l.job_id = j.id offset 0)
@@ -73,4 +72,5 @@ begin
 end
 $$;
 
-comment on function _park_dependents is 'Lets jobs wait for others that have not ended. Private.';
+comment on function _park_dependents is
+  'Parks those of the jobs that have an unfinished child or dependency. Private.';

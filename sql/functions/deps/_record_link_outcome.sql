@@ -1,12 +1,13 @@
--- _record_link_outcome: writes down how jobs have ended, for those that wait for them, and lets those go.
+-- _record_link_outcome: records the outcome of ended jobs in their links and unparks dependents.
+-- ids must ascend; results and errors parallel ids.
 --
--- Locks:  rows of link; as _unpark_dependents; for lost ones an advisory try-lock, let go at once.
+-- Locks:  the link rows; as _unpark_dependents. For failures, briefly tries _link_lock_key.
 -- Raises: nothing.
--- Notes:  Most who have others to wait for rely on one of those that are left: nothing is done
---         then. ids must ascend; results and errors are found by the place of the id. A producer
---         who is open may have named a job that is lost now: he finds a row of nobody's then
---         (_flag_linked). Of one that was acked only a parent need be told: no word is good news.
---         So an ack does not wait for a producer who is just replacing one that depends on it.
+-- Notes:  Acks are recorded on child links only; for a dependency that has ended, a missing outcome
+--         means success. An ack therefore never waits for a producer that is replacing a dependent.
+--         Dependents that are parked on some other job are left alone.
+--         If an uncommitted producer may depend on a failed job, the failure is also recorded in a
+--         tombstone (job_id = 0), which _flag_linked reads when that producer commits.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -65,4 +66,4 @@ end
 $$;
 
 comment on function _record_link_outcome is
-  'Writes down how jobs ended, and lets those go that waited. Private.';
+  'Records the outcome of ended jobs in their links and unparks dependents. Private.';

@@ -1,10 +1,9 @@
--- _requeue_parents: puts acked jobs back that have unfinished children: they wait for those, and then run
--- once more. Answers the others.
+-- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
 --
 -- Locks:  as _park_dependents and _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  Their rows are deleted already, by the one statement that judges and removes the jobs of
---         a batch in their order. That run is done: the next one has all attempts before it.
+-- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
+--         A parent runs again after its children have ended, with its attempts reset.
 create or replace function _requeue_parents(acked job[])
 returns job[]
 language plpgsql
@@ -55,4 +54,4 @@ end
 $$;
 
 comment on function _requeue_parents is
-  'Lets acked jobs with unfinished children wait for them; answers the rest. Private.';
+  'Reinserts acked jobs that have unfinished children, and returns the other jobs. Private.';

@@ -1,10 +1,10 @@
--- _require_live_jobs: the given jobs, ascending, if all of them live; an error if not.
+-- _require_live_jobs: checks that all the jobs are live and returns their ids in ascending order.
 --
--- Locks:  their rows, let go at once; the lock of _link_lock_key until the transaction ends.
--- Raises: JQ003 one of them is no live job.
--- Notes:  Only a lock tells that nobody is just ending a job. Held until the commit it would hold
---         up the ack, so it is taken in a subtransaction that is rolled back. Whoever loses one of
---         them later sees the other lock, which is taken before, and leaves word (_record_link_outcome).
+-- Locks:  the job rows, briefly; _link_lock_key in shared mode until the transaction ends.
+-- Raises: JQ003 if a job is not live.
+-- Notes:  Only a row lock proves that no transaction is ending a job. Holding it would block the
+--         ack, so it is taken in a subtransaction that is rolled back. A transaction in which the
+--         job fails later sees the advisory lock and writes a tombstone.
 create or replace function _require_live_jobs(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -23,7 +23,7 @@ begin
   loop
     begin
       alive := array(select j.id from job j where j.id = any (ids) order by j.id for key share);
-      raise exception 'seen' using errcode = 'JQ004';
+      raise exception 'release the row locks' using errcode = 'JQ004';
     exception when sqlstate 'JQ004' then
       null;
     end;
@@ -33,13 +33,14 @@ begin
     end if;
     -- A producer may have replaced it meanwhile.
     if _lost_or_gone(missing) = 'gone' then
-      raise exception 'no such live job to depend on'
+      raise exception 'depends_on contains a job that is not live'
         using errcode = 'JQ003',
           detail = format('job %s', missing),
-          hint = 'It has ended, or never was. Enqueue both in one transaction.';
+          hint = 'The job has ended or never existed. Enqueue both jobs in one transaction.';
     end if;
   end loop;
 end
 $$;
 
-comment on function _require_live_jobs is 'The given jobs, if all of them live. Private.';
+comment on function _require_live_jobs is
+  'Checks that all the jobs are live and returns their ids in ascending order. Private.';

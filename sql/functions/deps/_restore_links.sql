@@ -1,8 +1,8 @@
--- _restore_links: ties redriven jobs to those again that wait for them, and that they wait for.
+-- _restore_links: reconnects redriven jobs to their parents, dependents and prerequisites.
 --
 -- Locks:  as _attach_children, _flag_linked and _unpark_dependents.
--- Raises: JQ003 the parent of one of them has ended.
--- Notes:  One that was held because it had lost one of them waits for it again.
+-- Raises: JQ003 if the parent of a job has ended.
+-- Notes:  A dependent that was held because one of these jobs died waits for it again.
 create or replace function _restore_links(ids bigint[])
 returns void
 language plpgsql
@@ -40,4 +40,5 @@ begin
 end
 $$;
 
-comment on function _restore_links is 'Links redriven jobs again. Private.';
+comment on function _restore_links is
+  'Reconnects redriven jobs to their parents, dependents and prerequisites. Private.';

@@ -1,9 +1,9 @@
--- _subtree_ids: jobs and all their live descendants, in the order in which to lock them.
+-- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Those that wait come last, the youngest first: whoever ends a child goes on from there to
---         its parent. All others by their ids, as everywhere.
+-- Notes:  Jobs parked on a dependency come last, highest id first, because a transaction that ends
+--         a child locks its parent next. All other jobs are in ascending id order.
 create or replace function _subtree_ids(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -34,4 +34,5 @@ begin
 end
 $$;
 
-comment on function _subtree_ids is 'Jobs and their live descendants. Private.';
+comment on function _subtree_ids is
+  'Returns the jobs and all their live descendants, in lock order. Private.';

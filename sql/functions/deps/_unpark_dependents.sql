@@ -1,12 +1,11 @@
--- _unpark_dependents: gives jobs back to claims that waited for one of these.
+-- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
--- Locks:  their rows, against all but new children of theirs, skipping those that others hold; a
---         producer's locks in their lanes (_register_producer).
+-- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
+--         _register_job_lanes.
 -- Raises: nothing.
--- Notes:  In its group a job joins the line now. Claims judge whether there is another one to wait
---         for. One that was not put aside, because its last ones were just being ended, may run
---         now, too: so consumers are woken in any case. Whoever ends a job waits for nobody: if
---         somebody holds a row, that is written down for the next claims (_retry_unparks).
+-- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again. Locked
+--         rows are recorded in passed_over instead of waited for. Consumers are always notified,
+--         because a dependent that could not be parked may also be runnable now.
 create or replace function _unpark_dependents(ended bigint[])
 returns void
 language plpgsql
@@ -55,4 +54,5 @@ begin
 end
 $$;
 
-comment on function _unpark_dependents is 'Gives jobs back to claims that waited for these. Private.';
+comment on function _unpark_dependents is
+  'Unparks the jobs that are parked or held on one of the given jobs. Private.';

@@ -1,10 +1,10 @@
--- _apply_on_dead: cancels or holds jobs that have lost one that they waited for, as their on_dead says.
+-- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
--- Locks:  their rows, skipping those that others hold; as _finish_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _finish_jobs.
 -- Raises: nothing.
--- Notes:  Decided once all that a job waits for have ended: until then a dead one may be redriven.
---         One that is held counts as suspended, and names the lost one in waits_for: it goes on
---         when that comes back to life (_unpark_dependents), or with resume.
+-- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
+--         may still be redriven. A held job is suspended, with the failed job in waits_for. It
+--         continues when that job is redriven or when resume is called.
 create or replace function _apply_on_dead(ids bigint[])
 returns void
 language plpgsql
@@ -46,4 +46,5 @@ begin
 end
 $$;
 
-comment on function _apply_on_dead is 'Cancels or holds jobs that have lost one. Private.';
+comment on function _apply_on_dead is
+  'Cancels or holds jobs with a failed child or dependency, according to on_dead. Private.';

@@ -1,13 +1,12 @@
--- _dead_letter_jobs: ends jobs as dead: they become rows of dead_job, or letters in the dead letter queue of
--- their queue.
+-- _dead_letter_jobs: moves jobs to dead_job or to a dead-letter queue and returns their number.
 --
--- Locks:  the rows, which the caller has locked already; a producer's locks in the lanes of dead
---         letter queues (_register_producer); as _move_to_dead.
--- Raises: nothing: what cannot become a letter becomes a row of dead_job. Claims bury what expired
---         in any queue, so an error here would stop them all.
--- Notes:  errors as in _move_to_dead. The dead letter queue is the one that the queue has now, not when
---         the job was enqueued. A queue that others send letters to cannot be dropped; were it gone
---         all the same, the job would be among the dead.
+-- Locks:  as _register_producer, for each dead-letter queue; as _move_to_dead. The caller has
+--         locked the job rows.
+-- Raises: nothing. A job too large for a dead letter goes to dead_job. Every claim dead-letters
+--         expired jobs of all queues, so an error would affect them all.
+-- Notes:  errors is as in _move_to_dead. The queue's current dead-letter queue applies, not the one
+--         at enqueue. drop_queue rejects a dead-letter queue that is in use; if it is missing
+--         nevertheless, the job goes to dead_job.
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
 language plpgsql
@@ -51,7 +50,7 @@ begin
   begin
     moved := _move_to_dead(ids, reason, errors, dlq_ids);
   exception when program_limit_exceeded then
-    -- Which of them it is, only trying tells.
+    -- The error does not identify the oversized job, so retry each job separately.
     if cardinality(ids) = 1 then
       return _move_to_dead(ids, reason, errors, array[]::bigint[]);
     end if;
@@ -68,4 +67,4 @@ end
 $$;
 
 comment on function _dead_letter_jobs is
-  'Moves locked jobs to dead_job or into a dead letter queue; answers how many. Private.';
+  'Moves jobs to dead_job or to a dead-letter queue and returns their number. Private.';

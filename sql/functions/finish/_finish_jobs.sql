@@ -1,11 +1,10 @@
--- _finish_jobs: what is left to do when jobs are finished that keep history, hold a dedup key, or have
--- others wait for them: their rows go to done_job, their loose ends are tied up.
+-- _finish_jobs: cleans up after acked or cancelled jobs and writes their history.
 --
--- Locks:  as _release_keys_and_slots and _finish_links.
+-- Locks:  as _requeue_parents and _clean_up_jobs.
 -- Raises: nothing.
--- Notes:  Takes rows that the caller's statement has deleted already, so no job is locked twice.
---         results are found by the place of the id in ids, which must ascend. A cancelled job may
---         have been named by a producer who is still open, and is not marked then (_record_link_outcome).
+-- Notes:  `ended` holds rows that the caller has deleted, so no job is locked twice. results
+--         parallels ids, which must ascend. A cancellation is always recorded, because an
+--         uncommitted producer may depend on the job without having flagged it yet.
 create or replace function _finish_jobs(
   ended job[],
   outcome text,
@@ -73,4 +72,4 @@ end
 $$;
 
 comment on function _finish_jobs is
-  'Ties up the loose ends of finished jobs and puts those into done_job that are kept. Private.';
+  'Cleans up after acked or cancelled jobs and writes their history. Private.';

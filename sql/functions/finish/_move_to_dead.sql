@@ -1,13 +1,13 @@
--- _move_to_dead: removes jobs and puts each into one of the given dead letter queues, if its queue has
--- one of them, else among the dead.
+-- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
+-- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows, which the caller has locked already; those of their descendants, skipping those
---         that others hold; as _release_keys_and_slots and _record_link_outcome.
--- Raises: 54000, 54001 if a payload and its headers do not fit into a letter: jsonb holds 256 MB,
---         and making one takes more stack than reading the text did.
--- Notes:  errors are per id; with them, ids must ascend. A null one leaves the last error standing.
---         Descendants go along, and what is known of them stays for redrive. One that somebody is
---         just working on may still finish; sweep buries it if it does not (_repair_links).
+-- Locks:  the rows of descendants (SKIP LOCKED); as _clean_up_jobs. The caller has locked the job
+--         rows.
+-- Raises: 54000 or 54001 if the payload and headers do not fit into a dead letter. jsonb is limited
+--         to 256 MB, and building a value needs more stack than parsing it.
+-- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
+--         Descendants are dead-lettered too, and their links are kept for redrive. A locked
+--         descendant may still finish; otherwise _repair_links dead-letters it.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -105,4 +105,4 @@ end
 $$;
 
 comment on function _move_to_dead is
-  'Moves locked jobs to dead_job or into the given dead letter queues; answers how many. Private.';
+  'Replaces jobs with dead letters or dead_job rows and returns their number. Private.';

@@ -1,11 +1,8 @@
--- _release_keys_and_slots: does what removed jobs have left: frees their dedup keys, and lets those be looked at
--- that waited for them.
+-- _release_keys_and_slots: releases the dedup keys and group slots of deleted jobs.
 --
--- Locks:  rows of dedup, as _release_keys; as _unpark_group_jobs.
+-- Locks:  as _release_keys and _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  Whatever removes jobs calls it, in a statement after the one that has removed them.
---         Claims decide who runs, so it does no harm if somebody is looked at too early. undone:
---         the jobs were taken away, and are neither done nor dead.
+-- Notes:  `undone` means that the jobs were cancelled, which also ends their dedup windows.
 create or replace function _release_keys_and_slots(items loose_end[], undone boolean default false)
 returns void
 language plpgsql
@@ -23,4 +20,4 @@ end
 $$;
 
 comment on function _release_keys_and_slots is
-  'Frees dedup keys of removed jobs and wakes what waited for them. Private.';
+  'Releases the dedup keys and group slots of deleted jobs. Private.';

@@ -1,8 +1,9 @@
--- _retry_unparks: lets those jobs go that were passed over, for at most n reasons; answers how many.
+-- _retry_unparks: retries up to n unparks recorded in passed_over. It returns the number of
+-- dependency records processed plus the number of group jobs unparked.
 --
--- Locks:  rows of passed_over, skipping those that others hold; as _unpark_group_jobs.
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_dependents and _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  If somebody still holds a job, that is written down anew.
+-- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -38,5 +39,4 @@ begin
 end
 $$;
 
-comment on function _retry_unparks is
-  'Lets jobs go that were passed over; answers how many. Private.';
+comment on function _retry_unparks is 'Retries up to n unparks recorded in passed_over. Private.';

@@ -1,5 +1,5 @@
--- _blocked_in_group: whether a job that was given back has to wait for one before it in its group, which is
--- not due yet, or for a dead one.
+-- _blocked_in_group: returns whether a retried or released job must wait for another in its group.
+-- That is an earlier slot holder that is not yet due, or a blocking dead job.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -32,4 +32,4 @@ end
 $$;
 
 comment on function _blocked_in_group is
-  'Whether a job that was given back waits for another of its group. Private.';
+  'Returns whether a retried or released job must wait for another in its group. Private.';

@@ -1,10 +1,10 @@
--- _defer_group_unparks: writes down which groups of a queue have a free place while jobs wait for one, at
--- most n, so that _retry_unparks lets them go.
+-- _defer_group_unparks: records up to n groups that have both parked jobs and a free slot.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  For groups whose limit was raised (alter_queue). Else there should be none: then it is
---         for what a mistake has left. Steps from group to group by their index.
+-- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
+--         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
+--         group to group in the index job_line.
 create or replace function _defer_group_unparks(target queue, n bigint default null)
 returns void
 language plpgsql
@@ -54,4 +54,4 @@ end
 $$;
 
 comment on function _defer_group_unparks is
-  'Writes down which groups have a free place while jobs wait for one. Private.';
+  'Records up to n groups that have both parked jobs and a free slot. Private.';

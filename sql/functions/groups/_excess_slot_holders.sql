@@ -1,8 +1,9 @@
--- _excess_slot_holders: those of a group's jobs with a place that are more than the group may have, and that
--- come after all that run. Others must not wait: who runs behind them may be given back.
+-- _excess_slot_holders: returns the slot holders beyond a group's limit that can be parked.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  A holder that precedes a running job is excluded. The running job could be retried or
+--         released and would then overtake it.
 create or replace function _excess_slot_holders(holders bigint[], slots integer)
 returns bigint[]
 language plpgsql
@@ -27,4 +28,5 @@ begin
 end
 $$;
 
-comment on function _excess_slot_holders is 'Jobs that have a place too many in their group. Private.';
+comment on function _excess_slot_holders is
+  'Returns the slot holders beyond a group''s limit that can be parked. Private.';

@@ -1,4 +1,5 @@
--- _free_slots: how many jobs of a group could begin besides those that run or may run now.
+-- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
+-- returns 0 while a dead job blocks the group.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -39,4 +40,5 @@ begin
 end
 $$;
 
-comment on function _free_slots is 'How many more jobs of a group could begin now. Private.';
+comment on function _free_slots is
+  'Returns the number of a group''s slots not taken by holders or due unparked jobs. Private.';

@@ -1,8 +1,9 @@
--- _head_is_stalled: whether claims of a queue have begun at the same job of a group for a second: any
--- other would have been claimed, and there may be more like it.
+-- _head_is_stalled: returns whether an unclaimed job of a group has been a lane's head for a
+-- second.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  A runnable job would have been claimed by then, so this suggests a backlog to park.
 create or replace function _head_is_stalled(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -34,4 +35,4 @@ end
 $$;
 
 comment on function _head_is_stalled is
-  'Whether a job of a group has been in the way of claims for a second. Private.';
+  'Returns whether an unclaimed job of a group has been a lane''s head for a second. Private.';

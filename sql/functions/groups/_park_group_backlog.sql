@@ -1,19 +1,20 @@
--- _park_group_backlog: brings order into groups whose due jobs claims have to pass: those of a group without a
--- free place wait out of their way, at most n of each group. Looks at the next n of each lane.
+-- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
+-- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  advisory locks on groups until the transaction ends, only tried; the rows of those that
---         have the places, and of the jobs, skipping those that others hold.
+-- Locks:  tries the group locks, held until the transaction ends; the rows of slot holders and
+--         blocking dead jobs (SKIP LOCKED); as _park_group_jobs and _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  A job may only wait if whoever ends the wait will see it. So those that have the places
---         are locked and marked as awaited first: who removes one of them waits for this
---         transaction and then looks who waits (_unpark_group_jobs). One that is just being removed cannot
---         be locked, and nobody is left waiting for it. They are marked each time anew, so that a
---         remover with an older snapshot fails (40001) instead of missing somebody. A dead job that
---         blocks its group is relied on in the same way.
---         Of a run of one group (claim_group) that was given back, those behind the first one are
---         in the way, too.
---         Where a place is free although some wait, the first of them are let go: the limit was
---         raised, or whoever was to let them go met a row that somebody else held.
+-- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
+--         backlogged group:
+--         1. If a dead job blocks the group, lock that row and continue with step 5.
+--         2. If slots are free, unpark jobs instead. The limit was raised, or an earlier unpark
+--            skipped a locked row.
+--         3. Lock the slot holders and set awaited. A transaction that deletes one waits for this
+--            one and then sees the parked jobs. The flag is rewritten even if it is set, so that a
+--            deleter with an older snapshot fails with 40001 instead of missing them.
+--         4. If a holder is locked, it may be ending. Skip the group or record it in passed_over.
+--         5. Park the jobs. These include excess holders, which remain when a batch from
+--            claim_group is retried or released.
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -74,7 +75,7 @@ begin
         for no key update skip locked));
       get diagnostics locked = row_count;
       if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
-        -- Many would hide other groups from claims. Somebody looks at this one in a second.
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
         continue when not large and contended < 100;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
@@ -92,5 +93,4 @@ end
 $$;
 
 comment on function _park_group_backlog is
-  'Lets due jobs of groups without a free place wait for those that have them; answers whether it '
-  'changed anything. Private.';
+  'Parks the due jobs of groups without a free slot, so that claims skip them. Private.';

@@ -1,17 +1,12 @@
--- _unpark_group_jobs: gives jobs back to claims that waited for a place in a group which others had that
--- have been removed: the next ones of their groups.
+-- _unpark_group_jobs: unparks the next jobs of the groups named in items and returns their number.
 --
--- Locks:  their rows, skipping those that others hold; a producer's locks in their lanes
---         (_register_producer).
+-- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
 -- Raises: nothing.
--- Notes:  A job waits only while another one is there whose row its claim has locked and marked as
---         awaited (_park_group_backlog). So whoever removes that one has waited for the claim, and sees here
---         who waits. Claims go by the order, so it does no harm to let one be looked at too early.
---         Whoever is let go is marked in its turn: should it be removed before it runs, the next
---         one follows. The next one of a group that somebody else holds is passed over. Should that
---         be all there is, its group is written down for the next claims (_retry_unparks).
---         Expired ones are passed over for good: a sweep buries them.
---         As many go as have ended, or as there are free places: the limit may have been raised.
+-- Notes:  Unparks one job per item, or one per free slot if that is more, since the limit may have
+--         been raised. Unparking too early is harmless because claims enforce the order.
+--         Each unparked job is flagged as awaited, so that deleting it before it runs unparks the
+--         next one. If locked rows leave a slot unused, the group is recorded in passed_over.
+--         Expired jobs stay parked until a sweep dead-letters them.
 create or replace function _unpark_group_jobs(items loose_end[])
 returns bigint
 language plpgsql
@@ -82,4 +77,4 @@ end
 $$;
 
 comment on function _unpark_group_jobs is
-  'Gives the next jobs of groups back to claims; answers how many. Private.';
+  'Unparks the next jobs of the groups named in items and returns their number. Private.';

@@ -1,7 +1,6 @@
--- _add_lane: lists a lane, unless it is; also as one of jobs that may have to wait, for their turn
--- in a group (ordered) or for other jobs (linked).
+-- _add_lane: inserts a lane unless it exists with the given flags.
 --
--- Locks:  none: producers do not wait for each other here, and may list it twice.
+-- Locks:  none. Concurrent producers may insert the same lane twice.
 -- Raises: nothing.
 create or replace function _add_lane(
   lane_id bigint,
@@ -28,4 +27,4 @@ begin
 end
 $$;
 
-comment on function _add_lane is 'Lists a lane, unless it is. Private.';
+comment on function _add_lane is 'Inserts a lane unless it exists with the given flags. Private.';

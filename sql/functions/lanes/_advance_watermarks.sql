@@ -1,20 +1,16 @@
--- _advance_watermarks: appends new marks for those lanes of a queue where claims have passed jobs.
+-- _advance_watermarks: advances the head of each lane of a queue in which claims have progressed.
 --
--- Locks:  as _producer_horizon; no row.
+-- Locks:  as _producer_horizon.
 -- Raises: nothing.
--- Notes:  Only for READ COMMITTED: an old snapshot does not see the jobs that a mark would pass.
---         The head moves to the first job that is visible and unclaimed, in a snapshot taken after
---         the slots were tested, and never past `settled`. Others' uncommitted claims still look
---         unclaimed, so it stops there. Taking the first row that could be locked, instead of the
---         first visible one, would pass the jobs of claims that then roll back.
---         Expired jobs are passed, too: there may be very many, and sweeps find them by themselves.
---         A producer that stays open longer than 2 s is passed: sweeps look below the head for
---         what it commits then. The tail never passes it.
---         A head in the future, by more than others' marks may be newer than this clock reading,
---         means that the clock was set back: then everything is looked at again.
---         Claims have passed jobs if the first one that is left runs, or has expired, or is not the
---         one at the head any more: a lone consumer has nothing running whenever it claims. A last
---         mark closes a lane when that ends, and an idle lane writes nothing.
+-- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
+--         1. Select the lanes whose first job is running, expired or no longer at the head. The
+--            last case covers a single consumer, which has nothing running when it claims. A lane
+--            that becomes idle gets one final watermark and then no more.
+--         2. Compute the producer horizon, ignoring producers open for more than 2 seconds. Sweeps
+--            find their jobs below the head, because the tail never passes them.
+--         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
+--         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
+--         expired jobs: there can be many, and _expire_jobs has its own index.
 create or replace function _advance_watermarks(queue_id bigint)
 returns void
 language plpgsql
@@ -84,4 +80,4 @@ end
 $$;
 
 comment on function _advance_watermarks is
-  'Appends marks for the lanes of a queue in which claims have passed jobs. Private.';
+  'Advances the head of each lane of a queue in which claims have progressed. Private.';

@@ -1,4 +1,4 @@
--- _bucket_lock_key: the key of the advisory lock on (lane, slot) that a producer holds who began in it.
+-- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -9,4 +9,4 @@ stable
 return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
 
 comment on function _bucket_lock_key is
-  'Key of the lock of those who became producers of a lane in the slot of an instant. Private.';
+  'Returns the advisory lock key for the producers of a lane in one time bucket. Private.';

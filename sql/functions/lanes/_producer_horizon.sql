@@ -1,15 +1,14 @@
--- _producer_horizon: the instant before which no producer of a lane can still commit a job, looking at the
--- 100 ms slots from `since` on.
+-- _producer_horizon: returns the time before which no producer of a lane can still commit a job.
+-- Time buckets before `since` are ignored.
 --
--- Locks:  exclusive advisory try-locks on the lane and on slots that are over, each let go at once.
+-- Locks:  tries the advisory locks of the lane and of past buckets, and releases each at once.
 -- Raises: nothing.
--- Notes:  A slot that is over and free is settled for good: whoever stamped a job in it has ended,
---         and _register_producer stamps none there any more. The caller reads the jobs in a later statement,
---         whose snapshot therefore has all that such producers committed. If nobody at all is open
---         in the lane, no slot need be tested.
---         At most 6,000 slots (ten minutes) a call; the next call goes on from there.
---         Using pg_snapshot_xmax instead lost 60 of 3,942 jobs, and with pg_snapshot_xmin any idle
---         transaction of the cluster stopped every mark.
+-- Notes:  A past bucket whose lock is free is final: its producers have ended, and
+--         _register_producer admits no new ones. The caller must read jobs in a later statement to
+--         see all their commits. If the lane lock is free, no bucket needs testing. One call tests
+--         at most 6,000 buckets (ten minutes); the next continues from there.
+--         Transaction ids cannot replace these locks. pg_snapshot_xmax misses open producers, and
+--         with pg_snapshot_xmin an unrelated open transaction stops every watermark.
 create or replace function _producer_horizon(lane_id bigint, since timestamptz)
 returns timestamptz
 language plpgsql
@@ -35,4 +34,4 @@ end
 $$;
 
 comment on function _producer_horizon is
-  'Instant before which no open producer of the lane can add a job, from `since` on. Private.';
+  'Returns the time before which no producer of a lane can still commit a job. Private.';

@@ -1,4 +1,4 @@
--- _queue_tail: the instant before which no live job of a queue is due, nor can an open producer add one.
+-- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -21,4 +21,4 @@ end
 $$;
 
 comment on function _queue_tail is
-  'Instant before which no live job of the queue is due. Private.';
+  'Returns a lower bound on run_at for all committed and uncommitted jobs of a queue. Private.';

@@ -1,5 +1,5 @@
--- _register_job_lanes: announces this transaction in the lanes of jobs that it is about to make claimable
--- again, and answers a run_at for them.
+-- _register_job_lanes: calls _register_producer for the lanes of the jobs and returns a safe
+-- run_at.
 --
 -- Locks:  as _register_producer, for each lane.
 -- Raises: nothing.
@@ -26,4 +26,4 @@ end
 $$;
 
 comment on function _register_job_lanes is
-  'Announces a producer in the lanes of the given jobs; answers a run_at for them. Private.';
+  'Calls _register_producer for the lanes of the jobs and returns a safe run_at. Private.';

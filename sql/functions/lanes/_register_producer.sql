@@ -1,18 +1,15 @@
--- _register_producer: makes this transaction known as a producer of a lane, and answers a clock reading that
--- is a safe run_at there.
+-- _register_producer: registers the transaction as a producer of a lane and returns a safe run_at.
 --
--- Locks:  two shared advisory locks, held until the transaction ends: one on the lane, which every
---         open producer of it holds, and one on (lane, slot), the 100 ms in which this one began.
---         Producers never wait for each other.
+-- Locks:  shared advisory locks on the lane and on its current time bucket, until the transaction
+--         ends. Producers never wait for each other.
 -- Raises: nothing.
--- Notes:  Commit order is not run_at order. A job of a transaction that is still open may lie below
---         a mark by the time it commits, and no claim would see it. So marks stop at the first slot
---         whose lock is held (_producer_horizon). The lock comes first and the clock is read under it; if
---         the slot ended meanwhile, a mark may have passed it already, hence the loop.
---         One slot per transaction and lane is enough, since the oldest holds the mark back. The
---         setting that remembers it is transaction-local: a rolled-back savepoint undoes both.
---         enqueue does the same in its one statement for a transaction that is still in its first
---         slot: there the slot of now() is the one slot, and nothing need be remembered.
+-- Notes:  Jobs do not commit in run_at order, so a watermark could pass an uncommitted job and hide
+--         it from claims. Watermarks therefore stop at the first locked bucket (_producer_horizon).
+--         The clock is read after locking. If the bucket has ended by then, a watermark may have
+--         passed it, and the loop locks the next one.
+--         Only a transaction's first bucket in a lane needs a lock. A transaction-local setting
+--         records it, so a rollback to a savepoint undoes both. The fast path of enqueue locks the
+--         bucket of now() itself and needs no such record.
 create or replace function _register_producer(lane_id bigint)
 returns timestamptz
 language plpgsql
@@ -46,5 +43,4 @@ end
 $$;
 
 comment on function _register_producer is
-  'Announces this transaction as a producer of the lane; answers a run_at that no mark has '
-  'passed. Private.';
+  'Registers the transaction as a producer of a lane and returns a safe run_at. Private.';

@@ -1,4 +1,4 @@
--- _time_bucket: the beginning of the 100 ms slot that an instant falls into.
+-- _time_bucket: returns the start of the 100 ms bucket that contains an instant.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8,4 +8,5 @@ language sql
 immutable
 return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
 
-comment on function _time_bucket is 'Beginning of the 100 ms slot of an instant. Private.';
+comment on function _time_bucket is
+  'Returns the start of the 100 ms bucket that contains an instant. Private.';

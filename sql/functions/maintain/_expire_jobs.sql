@@ -1,11 +1,10 @@
--- _expire_jobs: makes jobs dead that have expired, whatever their queue, at most n, oldest first.
+-- _expire_jobs: dead-letters up to n expired jobs of any queue and returns their number.
 --
--- Locks:  their rows, skipping those that others hold; as _dead_letter_jobs.
+-- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_jobs.
 -- Raises: nothing.
--- Notes:  While a snapshot is held, the index keeps all that had a time to expire and was finished
---         since. So a session goes on from where its last look ended, less three seconds for
---         producers that are still open, and begins at the bottom once a minute. It remembers that
---         in a setting: no table is read or written to find out.
+-- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A session
+--         therefore continues from its previous scan (_expiry_cursor), less three seconds for open
+--         producers. It scans from the start once a minute, or if `whole` is true.
 create or replace function _expire_jobs(n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -44,4 +43,5 @@ begin
 end
 $$;
 
-comment on function _expire_jobs is 'Makes expired jobs dead; answers how many. Private.';
+comment on function _expire_jobs is
+  'Dead-letters up to n expired jobs of any queue and returns their number. Private.';

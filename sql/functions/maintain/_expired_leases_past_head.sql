@@ -1,11 +1,10 @@
--- _expired_leases_past_head: leases that have run out at or above the head of a lane (null: anywhere in it), among
--- the first n jobs there.
+-- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
+-- A null head means the start of the lane.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The head stops at the first job that is free, and claims go past it while an open
---         transaction holds that row: one that claims, suspends, cancels or replaces it. What they
---         have claimed lies right behind it, before the jobs that nobody has touched.
+-- Notes:  The head stops at the first unclaimed job. While an open transaction locks that row,
+--         claims skip it, so their jobs lie just above the head.
 create or replace function _expired_leases_past_head(
   lane_id bigint,
   head timestamptz,
@@ -42,4 +41,4 @@ end
 $$;
 
 comment on function _expired_leases_past_head is
-  'Ids of jobs at or above the head of a lane whose lease ran out. Private.';
+  'Returns the expired leases among the first n jobs from a lane''s head. Private.';

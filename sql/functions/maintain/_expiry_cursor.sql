@@ -1,5 +1,5 @@
--- _expiry_cursor: what this session remembers of its last look for expired jobs (_expire_jobs), in
--- seconds since 1970. 1: there are none from before, but for late ones; 2: when to look for those.
+-- _expiry_cursor: returns this session's state for _expire_jobs, as Unix time. Element 1 is where
+-- the next scan starts, and element 2 is when the next full scan is due.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12,4 +12,4 @@ return (nullif(
 )::double precision[])[which];
 
 comment on function _expiry_cursor is
-  'Until when this session has buried expired jobs, in seconds since 1970. Private.';
+  'Returns this session''s state for _expire_jobs, as Unix time. Private.';

@@ -1,19 +1,20 @@
--- _maintain_queue: the housekeeping that claims do: new marks every 50 ms, and sweeps, bounded, once a
--- second, or when a lane is due or the last sweep has left many expired jobs.
+-- _maintain_queue: runs the bounded maintenance of one queue during a claim.
 --
--- Locks:  for the sweep an advisory lock on (queue, second) until the transaction ends, so that one
---         caller at a time does it, and a caller that stays open holds up only its own second.
--- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim goes
---         on. Leases are still recovered if possible. The session gets a warning and skips
+-- Locks:  tries an advisory lock on (queue, second), held until the transaction ends. One caller
+--         sweeps at a time, and a long transaction blocks sweeps only for that second.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
+--         continues. Leases are still recovered if possible. The session gets a warning and skips
 --         maintenance for a second; sweep raises the error itself.
--- Notes:  Marks first: the sweep looks below them. Then jobs that have to wait in their groups, if
---         they are in the way: they would hide leases that ran out. So a job whose claimant died
---         comes back with the first claim after its lease, however long nobody has claimed. Each
---         session remembers for itself when it last tried (_next_maintenance_at); an idle queue is looked after
---         too, at the cost of a few index probes, and writes nothing. After a sweep the 50 ms begin
---         anew: a lone consumer of a queue with many expired jobs does some work in between.
---         Only under READ COMMITTED: an old snapshot would write marks past jobs that it does not
---         see. Other callers need somebody else to claim, or to call sweep.
+-- Notes:  Each session calls this at most every 50 ms per queue (_next_maintenance_at).
+--         1. Advance the watermarks, because the sweep scans below them.
+--         2. Stop unless a new second has begun, a lane is due, or expired jobs are left over.
+--         3. Park a group backlog that stalls the head, since it would hide expired leases.
+--         4. Sweep the queue and fire its schedules.
+--         5. Restart the 50 ms, so that a single consumer can work between long sweeps.
+--         This order lets the first claim after any pause recover an expired lease. For an idle
+--         queue the steps cost a few index probes and write nothing.
+--         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
+--         snapshot does not see. Such callers depend on other claims or on sweep.
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -91,4 +92,4 @@ end
 $$;
 
 comment on function _maintain_queue is
-  'New marks and a bounded sweep of one queue, by one caller at a time. Private.';
+  'Runs the bounded maintenance of one queue during a claim. Private.';

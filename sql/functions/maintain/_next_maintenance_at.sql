@@ -1,9 +1,9 @@
--- _next_maintenance_at: until when this session need not keep house for a queue (_maintain_queue), in seconds since
--- 1970; 0 if it never did.
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
+-- returns 0 before the first time.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A setting of the session: no table is read or written to find out.
+-- Notes:  The value is a session setting, so the check accesses no table.
 create or replace function _next_maintenance_at(queue_id bigint)
 returns double precision
 language sql
@@ -13,4 +13,4 @@ return coalesce(nullif(
   ''), '0')::double precision;
 
 comment on function _next_maintenance_at is
-  'Until when this session need not keep house for the queue, in seconds since 1970. Private.';
+  'Returns when this session should next maintain a queue, as Unix time. Private.';

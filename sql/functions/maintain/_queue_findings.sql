@@ -19,7 +19,7 @@ begin
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
     format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
-    'A transaction that enqueued is still open: its jobs come late, and sweeps have more to walk.'
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
   from (select distinct i.id from lane i) l
   join queue q on q.id = _queue_of(l.id) and q.current
   cross join _watermark(l.id) m
@@ -44,8 +44,8 @@ begin
 
   return query
   select 'error', 'nobody sweeps', format('queue "%s"', q.name),
-    format('a lease ran out at %s', x.lease_until),
-    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
+    format('a lease expired at %s', x.lease_until),
+    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
   from queue q
   cross join lateral (
     select min(y.lease_until) as lease_until
@@ -73,8 +73,8 @@ begin
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when s.paused then 'resume_queue when it may go on.'
-      else 'More workers, larger claims, or find out why none runs.' end
+    case when s.paused then 'Call resume_queue to continue processing.'
+      else 'Check that workers are running, add workers, or claim larger batches.' end
   from queue q
   cross join lateral queue_stats(q.name, 1000) s
   where q.current and s.oldest_ready > interval '5 minutes';

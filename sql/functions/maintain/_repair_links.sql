@@ -1,12 +1,13 @@
--- _repair_links: ends live descendants of jobs that died lately, lets jobs go that wait for one that
--- is gone, and removes links that nobody needs; at most n of each kind. Answers how many jobs.
+-- _repair_links: removes stale links and repairs the jobs that they affect. It handles up to n of
+-- each kind and returns the number of jobs repaired.
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
 -- Raises: nothing.
--- Notes:  A child that somebody was just working on when its parent died is left to him, and buried
---         here if he did not finish it. The rest should not be: a walk over the oldest links, and
---         over others from anywhere, mends in time what a mistake has left.
---         What was kept in mind for open producers is needed no more once all of them have ended.
+-- Notes:  1. Delete tombstones if no transaction that used depends_on is open.
+--         2. Dead-letter live children of jobs that died in the last day. These were locked when
+--            the parent died.
+--         3. As a safeguard, check the oldest links and others from a random position. Delete the
+--            links of missing jobs, and unpark jobs that wait for a missing job.
 create or replace function _repair_links(n integer)
 returns bigint
 language plpgsql
@@ -86,4 +87,4 @@ end
 $$;
 
 comment on function _repair_links is
-  'Ends children of dead parents, and mends what else is wrong in table link. Private.';
+  'Removes stale links and repairs the jobs that they affect. Private.';

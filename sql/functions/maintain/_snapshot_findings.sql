@@ -19,25 +19,25 @@ begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
     format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'While it is open nothing that it could still see is vacuumed: tables grow. End it, or '
+    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
       'pg_terminate_backend(pid).'
   from pg_stat_activity a
   where a.xact_start < clock - interval '5 minutes'
-    -- Of another database it holds nothing back here; a walsender has none.
+    -- Transactions in other databases do not delay vacuum here. A walsender has no database.
     and (a.datname is null or a.datname = current_database())
     and (a.backend_xmin is not null or a.backend_xid is not null)
     and a.pid <> pg_backend_pid();
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'As a long transaction. COMMIT PREPARED or ROLLBACK PREPARED it.'
+    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';
 
   return query
   select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
     case when s.active then 'active' else 'not active' end,
-    'Drop it if nobody needs it any more.'
+    'Drop the slot if it is no longer needed.'
   from pg_replication_slots s
   where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
 end

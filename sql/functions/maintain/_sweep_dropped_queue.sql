@@ -1,7 +1,8 @@
--- _sweep_dropped_queue: ends jobs whose queue was dropped while their producer was still open.
+-- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
--- Locks:  rows of at most n jobs, skipping those that others hold; as _dead_letter_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs.
 -- Raises: nothing.
+-- Notes:  Such jobs come from producers that committed after drop_queue.
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -30,4 +31,4 @@ end
 $$;
 
 comment on function _sweep_dropped_queue is
-  'Ends jobs of a dropped queue as dead; answers how many. Private.';
+  'Dead-letters up to n jobs of a dropped queue and returns their number. Private.';

@@ -1,19 +1,15 @@
--- _sweep_lane: what claims leave behind in one lane: leases that ran out, and jobs that were
--- committed after the mark had passed them.
+-- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  rows of at most n jobs, skipping those that others hold; a producer's locks (_register_producer).
+-- Locks:  the job rows (SKIP LOCKED); as _register_producer, _dead_letter_jobs and _advance_tail.
 -- Raises: nothing.
--- Notes:  All of them lie between tail and head, so no index on lease_until is needed; above the
---         head only while somebody holds the job that it stands at (_expired_leases_past_head). `whole` looks from
---         the bottom of the lane instead, for a clock that was set back. A lease that ran out costs
---         its attempt; the last one makes the job dead. The rest come back with a fresh run_at,
---         since claims do not look below the head; expired ones are _expire_jobs's. One guarded
---         statement locks and judges a row: a job that was acked, claimed or extended meanwhile is
---         left alone. Afterwards the tail moves up to the oldest live job or the oldest open
---         producer. The next sweep is due after a second, or after twenty times what this one took:
---         a walk grows with what was finished while a producer, or a long job and a snapshot, are
---         held. If there was more to do than n, it is due at once. Old marks that another
---         transaction is deleting are left to it: nobody waits here.
+-- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
+--         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
+--         clock was set back. Jobs past expires_at are left to _expire_jobs.
+--         1. Lock and classify up to n jobs in one statement, which excludes any that are
+--            concurrently acked, claimed or renewed.
+--         2. Dead-letter those whose lease expired on the last attempt.
+--         3. Give the others a new run_at, above the head. An expired lease uses its attempt.
+--         4. Advance the tail.
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -116,5 +112,4 @@ end
 $$;
 
 comment on function _sweep_lane is
-  'Brings back or buries jobs of one lane whose lease ran out, and jobs committed late; moves the '
-  'tail. Private.';
+  'Recovers a lane''s expired leases and the jobs committed below its head. Private.';

@@ -1,12 +1,10 @@
--- _sweep_queue: housekeeping of one queue, bounded: its lanes, its dead jobs past keep_dead, and
--- expired jobs of any queue.
+-- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. It also
+-- dead-letters expired jobs of any queue, and returns a count for each task.
 --
--- Locks:  as _sweep_lane and _expire_jobs; dead rows, skipping those that others hold.
+-- Locks:  as the functions that it calls, which skip locked jobs.
 -- Raises: nothing.
--- Notes:  Claims sweep the lanes that had work since their last sweep, or that have leases which
---         ran out above their head; at most n jobs in each, n expired ones and n to purge. `whole`
---         is sweep's form: every lane, from its bottom, and jobs that wait for nobody. Dead jobs
---         that block their group stay until somebody has looked at it.
+-- Notes:  n limits each lane and each task. sweep passes `whole`, which scans every lane from its
+--         start and checks all groups for unused slots.
 create or replace function _sweep_queue(
   queue_id bigint,
   n integer,
@@ -48,4 +46,4 @@ end
 $$;
 
 comment on function _sweep_queue is
-  'Bounded housekeeping of one queue; answers counts per kind. Private.';
+  'Sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Private.';

@@ -1,9 +1,9 @@
--- doctor: what is wrong with the queues, or about to be, and what to do.
+-- doctor: reports current and impending problems, each with a remedy.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Looks at no more than 1,000 jobs of a lane. What the owner may not see of other sessions
---         (pg_read_all_stats) it cannot tell.
+-- Notes:  Reads at most 1,000 jobs per lane. Transactions of other roles are visible only if the
+--         schema's owner has pg_read_all_stats.
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -25,7 +25,7 @@ begin
   select 'warning', 'dead rows pile up', t.relname::text,
     format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
       coalesce(t.last_autovacuum::text, 'never')),
-    'See whether autovacuum is on and what holds it back (long transactions, slots).'
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
   from pg_stat_user_tables t
   where t.schemaname = current_schema()
     and t.n_dead_tup > 100000
@@ -35,7 +35,7 @@ begin
   select 'error', 'function changed', coalesce(i.signature, r.signature),
     case when r.signature is null then 'new since the release was installed'
       when i.signature is null then 'missing' else 'not as the release installed it' end,
-    'Find out who changed it and why; then downgrade one release and upgrade again, or restore it.'
+    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
   from _function_hashes() i
   full join routine r on r.signature = i.signature
   where i.hash is distinct from r.hash and exists (select from routine);
@@ -44,14 +44,14 @@ begin
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
-    'Queues need it: switch it on.'
+    'Turn the setting on. Queue tables grow without autovacuum.'
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
 $$;
 
 comment on function doctor is
-  'Findings about the queues, one row each, none if all is well: (severity error, warning or '
-  'info; finding, subject, detail, hint what to do): long transactions, open producers, leases '
-  'that nobody sweeps, backlogs, dead rows, functions that were changed or are open to PUBLIC, '
-  'missing privileges or installation records, autovacuum off. Later versions may add findings.';
+  'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
+  'remedy. Checks for long transactions, open producers, unswept leases, backlogs, failing '
+  'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
+  'installation records, and disabled autovacuum. Later versions may add findings.';

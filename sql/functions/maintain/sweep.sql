@@ -1,13 +1,12 @@
--- sweep: the housekeeping of every queue, bounded to n jobs a lane. Claims do it for
--- their own queue; this is for queues that nobody claims from, or only above READ COMMITTED, and
--- for history: call it from pg_cron.
+-- sweep: runs bounded maintenance on every queue and removes expired history.
 --
--- Locks:  rows of the jobs concerned, skipping those that others hold: any number of sweeps may run
---         at once. As _sweep_history.
--- Raises: 22023 for n null or negative; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Looks at each lane from its bottom, so it also finds jobs stamped by a clock that was set
---         back. While a snapshot is held, that means a walk past every job finished since: call it
---         every minute, not every second.
+-- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
+-- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
+-- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
+--         function, for example from pg_cron.
+--         It scans each lane from its start, to find jobs enqueued after the clock was set back.
+--         While a snapshot is held, that scan passes every job finished since, so call it about
+--         once a minute.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -32,13 +31,14 @@ declare
   dropped bigint := 0::bigint;
 begin
   if n is null or n < 0 then
-    raise exception 'n must not be null or negative' using errcode = '22023';
+    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
+      using errcode = '22023';
   end if;
   perform _require_read_committed('sweep');
   for target_id, known in
     select q.id, bool_or(q.current) from queue q group by q.id order by q.id
   loop
-    -- A dropped queue is visited only for what is left of it.
+    -- Skip a dropped queue once it has no rows left.
     continue when not known and not exists (
         select from job j
         where j.lane_id between _first_lane(target_id) and _last_lane(target_id)
@@ -66,10 +66,11 @@ end
 $$;
 
 comment on function sweep is
-  'Housekeeping of every queue, at most n jobs a lane, n expired, n purged and n dropped for each '
-  'queue, and n fired. Answers (task, count): recovered (lease ran out, ready again), exhausted '
-  '(ran out at the last attempt, dead), late (committed after the mark had passed, ready again), '
-  'expired (past expires_at, dead), purged (dead rows past keep_dead, dedup keys past their '
-  'window), stranded (waited for nobody, let go, or lived on though their parent was dead, dead), '
-  'dropped (jobs of a dropped queue, dead), fired (jobs made by schedules), history (days of done '
-  'jobs past keep_done). Later versions may add tasks. Errors: 22023, 25001.';
+  'Runs maintenance on every queue. n limits the jobs per lane, the expired, purged and dropped '
+  'jobs per queue, and the jobs fired. Returns a count for each task: recovered (lease expired; '
+  'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
+  'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
+  'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
+  'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
+  'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
+  'may add tasks. Errors: 22023, 25001.';

@@ -1,13 +1,12 @@
--- _notify_if_idle: sends a notification if a consumer of the queue is idle, and none otherwise.
+-- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
 --
--- Locks:  an advisory try-lock on the queue's idle lock, let go at once.
+-- Locks:  tries the queue's idle lock and releases it at once.
 -- Raises: nothing.
--- Notes:  NOTIFY takes one lock for the whole server at commit: with it, eight inserting clients
---         fell from 26,000 to 12,000 commits a second. So a busy queue must send none.
---         If the idle lock can be had exclusively, nobody waits. If not even in shared mode,
---         another producer is testing, and it could only start if nobody waits. Tested three times,
---         because a producer whose shared test is under way looks like a consumer. A job committed
---         between this test and the consumer's last look is found by its polling.
+-- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
+--         No consumer is idle if the lock is available exclusively. The same holds if it is
+--         unavailable even in shared mode, because another producer then has it exclusively. The
+--         test runs three times because another producer's shared attempt looks like a consumer. A
+--         consumer that becomes idle after the test finds the job by polling.
 create or replace function _notify_if_idle(queue_id bigint)
 returns void
 language plpgsql
@@ -32,4 +31,4 @@ end
 $$;
 
 comment on function _notify_if_idle is
-  'Notifies the queue''s idle consumers, if there are any and the queue notifies. Private.';
+  'Sends a notification if the queue has an idle consumer and notify is on. Private.';

@@ -1,5 +1,4 @@
--- _notify_job_queues: wakes the idle consumers of queues whose jobs were just given back, if they are due
--- soon.
+-- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute.
 --
 -- Locks:  as _notify_if_idle.
 -- Raises: nothing.
@@ -29,4 +28,4 @@ end
 $$;
 
 comment on function _notify_job_queues is
-  'Wakes idle consumers of the queues in which these jobs are due soon. Private.';
+  'Notifies the idle consumers of those jobs that are due within a minute. Private.';

@@ -1,10 +1,10 @@
--- _backoff: how long to wait after the given attempt failed.
+-- _backoff: returns the retry delay after a failed attempt.
 --
 -- Locks:  none.
--- Raises: nothing; saturates instead of overflowing.
--- Notes:  fixed: delay. linear: delay * attempt. exponential: delay * factor ^ (attempt - 1),
---         compared through logarithms, because power() raises where the cap would have held.
---         The cap comes before the jitter: after it, every job at the cap would come back at once.
+-- Raises: nothing; the result saturates instead of overflowing.
+-- Notes:  The delay is constant (fixed), delay * attempt (linear) or delay * factor ^ (attempt - 1)
+--         (exponential). The comparison with the cap uses logarithms because power() can overflow.
+--         Jitter is applied after the cap, so that capped jobs do not all retry at once.
 create or replace function _backoff(
   attempt integer,
   backoff text,
@@ -41,5 +41,4 @@ begin
 end
 $$;
 
-comment on function _backoff is
-  'Delay after the given attempt: the curve, capped, times a random number from jitter. Private.';
+comment on function _backoff is 'Returns the retry delay after a failed attempt. Private.';

@@ -1,7 +1,6 @@
--- _lock_batch: locks the jobs of a batch that names some of them twice or is large, before its
--- items are settled in slices, in input order.
+-- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
--- Locks:  the rows whose leases are live, in id order: a stale item waits for nobody.
+-- Locks:  only the rows with a valid lease, so a stale item never waits.
 -- Raises: nothing.
 create or replace function _lock_batch(job_ids bigint[], tokens bigint[])
 returns void
@@ -26,4 +25,5 @@ begin
 end
 $$;
 
-comment on function _lock_batch is 'Locks the given jobs in id order. Private.';
+comment on function _lock_batch is
+  'Locks the jobs of a batch in id order before it is settled in slices. Private.';

@@ -1,5 +1,4 @@
--- _oversized_results: which of the given jobs would be kept with a result that is larger than a payload of
--- its queue may be.
+-- _oversized_results: returns the jobs whose result would be stored and exceeds max_payload.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -29,4 +28,4 @@ end
 $$;
 
 comment on function _oversized_results is
-  'Ids of those jobs whose result exceeds its queue''s max_payload. Private.';
+  'Returns the jobs whose result would be stored and exceeds max_payload. Private.';

@@ -1,14 +1,13 @@
--- _sort_batch: sorts a batch by job id, so that rows are locked in id order and an item's place is
--- found by binary search.
+-- _sort_batch: returns a batch's ids in ascending order, their input indexes and a slice size.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A batch is settled by `where id = any (ids)`, which can only be a probe of the primary
---         key; a join with unnest(ids, tokens) may turn into a scan of the table, and once ran at
---         98 instead of 900 calls a second. The item's other values are then found with
---         width_bucket(id, ids), a binary search in C, and `places`.
---         A text or jsonb at a place is found only by walking all before it. So large batches are
---         settled in slices, and those that name a job twice one by one, once all rows are locked.
+-- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order. A
+--         join with unnest(ids, tokens) can be planned as a sequential scan. They find a row's
+--         arguments at indexes[width_bucket(id, ids)], which is a binary search.
+--         Subscripting a text or jsonb array takes linear time, so large batches are settled in
+--         slices of 1,000. A batch with a duplicate id is settled one item at a time. Otherwise
+--         slice is null.
 create or replace function _sort_batch(
   job_ids bigint[],
   out ids bigint[],
@@ -33,5 +32,4 @@ end
 $$;
 
 comment on function _sort_batch is
-  'Ids in ascending order, the place of each in the input, and how many to settle at a time; null: '
-  'all. Private.';
+  'Returns a batch''s ids in ascending order, their input indexes and a slice size. Private.';

@@ -1,9 +1,10 @@
--- ack: ends a job as done; its row goes, or becomes history if its queue keeps any.
+-- ack: completes a job.
 --
 -- Locks:  the job's row; as _finish_jobs.
--- Raises: 22023 for nulls; JQ007 result too large.
--- Notes:  A stale claim is an answer, not an error: look at it. In the caller's transaction the ack
---         commits together with whatever else the caller did.
+-- Raises: 22023 for a null job_id or token; JQ007 if the result is too large.
+-- Notes:  A stale lease is reported as an outcome, not an error, so callers must check the result.
+--         The ack commits with the caller's transaction. A job without history, key, waiting group
+--         or links needs only the DELETE.
 create or replace function ack(job_id bigint, token bigint, result jsonb default null)
 returns text
 language plpgsql
@@ -23,7 +24,7 @@ begin
     raise exception 'result is too large'
       using errcode = 'JQ007',
         detail = format('job %s', job_id),
-        hint = 'It may have as many bytes as a payload of the queue. Store it elsewhere.';
+        hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
   end if;
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
@@ -51,6 +52,6 @@ end
 $$;
 
 comment on function ack is
-  'Ends a job as done. result: any JSON value, kept if the queue keeps done jobs. Answers '
-  '''acked'' (the row is gone), ''lost'' (another claim holds the job or the lease ran out; '
-  'nothing changed) or ''gone'' (no such job any more). Errors: 22023, JQ007.';
+  'Completes a job. result is any JSON value; it is stored if the queue keeps history or the job '
+  'has a parent. Returns ''acked'', ''lost'' (the lease has expired or the job was claimed again; '
+  'nothing changes) or ''gone'' (the job is no longer live). Errors: 22023, JQ007.';

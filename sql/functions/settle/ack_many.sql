@@ -1,14 +1,13 @@
--- ack_many: ends many jobs as done, each on its own merits, in one statement.
+-- ack_many: completes several jobs and returns an outcome for each.
 --
--- Locks:  the rows, in id order; as _finish_jobs.
--- Raises: 22023 for arrays with nulls or of unequal length.
--- Notes:  The delete judges and removes in one step: locking the rows first cost a second WAL
---         record a job. It follows a row that was extended meanwhile to its newest version.
---         _sort_batch says why it is `id = any (ids)` and width_bucket; here ids are sorted only
---         if they do not come so, as they mostly do. One statement locks them all: a second one,
---         for what the first has missed, would lock out of order and deadlock with heartbeats.
---         What is left after it is stale, or named twice, and is settled one by one.
---         Jobs that become history pass through an array: 1 GB together, at most.
+-- Locks:  the job rows, in id order; as _finish_jobs.
+-- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
+-- Notes:  One DELETE checks and removes all rows, following any that a heartbeat has just updated.
+--         Locking them first would write another WAL record per job, and a second DELETE would lock
+--         out of order and deadlock with heartbeats. The remaining items are stale or duplicates
+--         and go through ack.
+--         The lookup follows _sort_batch, but skips reordering if the ids already ascend. Whole
+--         rows are collected only for history and links, and are limited to 1 GB in total.
 create or replace function ack_many(
   job_ids bigint[],
   tokens bigint[],
@@ -124,7 +123,7 @@ end
 $$;
 
 comment on function ack_many is
-  'Ends many jobs as done. results has one element per job. Answers one row per item in input '
-  'order: (ordinal from 1, job_id, outcome as in ack). A stale item does not touch the others, '
-  'nor one whose result is larger than a payload may be: ''result too large'', not ended. Errors: '
-  '22023.';
+  'Completes several jobs. results has one element per job. Returns one row per item in input '
+  'order, with ordinal counted from 1 and outcome as in ack. If a result exceeds max_payload, the '
+  'outcome is ''result too large'' and that job is not completed. A stale or rejected item does '
+  'not affect the others. Errors: 22023.';

@@ -1,9 +1,9 @@
--- child_results: what has become of a job's children, for the run that it has once all have ended.
+-- child_results: returns the outcomes of a job's children.
 --
 -- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  Kept until the job ends itself, whatever history the children's queues keep, and longer
---         if it dies: a redrive finds them again.
+-- Raises: 22023 if job_id is null.
+-- Notes:  The outcomes are kept until the parent ends, even if the children's queues keep no
+--         history. If the parent dies, they are kept for a redrive.
 create or replace function child_results(job_id bigint)
 returns table (child_id bigint, outcome text, result jsonb, error text)
 language plpgsql
@@ -29,6 +29,6 @@ end
 $$;
 
 comment on function child_results is
-  'The children of a job in the order of their ids, one row each: (child_id, outcome acked, dead '
-  'or cancelled, null while it lives; result of its ack; error it died of). No rows if it has '
-  'none, or has ended. Errors: 22023.';
+  'Returns one row per child of a job, in id order. outcome is acked, dead or cancelled, or null '
+  'while the child is live. result comes from its ack, and error is set if it died. Returns no '
+  'rows if the job has no children or has ended. Errors: 22023.';

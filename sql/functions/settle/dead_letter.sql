@@ -1,7 +1,7 @@
--- dead_letter: ends a job as dead, whatever attempts it has left.
+-- dead_letter: fails a job permanently, regardless of its remaining attempts.
 --
 -- Locks:  as dead_letter_many.
--- Raises: 22023 for nulls.
+-- Raises: 22023 for a null job_id or token.
 create or replace function dead_letter(job_id bigint, token bigint, error text default 'failed')
 returns text
 language plpgsql
@@ -15,6 +15,6 @@ end
 $$;
 
 comment on function dead_letter is
-  'Ends a job as dead: it moves to dead_job, or into the dead letter queue of its queue, with '
-  'reason ''failed'' and the error, at most 8192 characters. Answers ''dead'', ''lost'' or '
+  'Fails a job permanently. The job moves to dead_jobs, or to its queue''s dead-letter queue, with '
+  'reason ''failed'' and the first 8192 characters of error. Returns ''dead'', or ''lost'' or '
   '''gone'' as in ack. Errors: 22023.';

@@ -1,7 +1,7 @@
--- dead_letter_many: ends many jobs as dead, each on its own merits.
+-- dead_letter_many: fails several jobs permanently and returns an outcome for each.
 --
--- Locks:  the rows, in id order; as _dead_letter_jobs.
--- Raises: 22023 for arrays with nulls or of unequal length.
+-- Locks:  the job rows, in id order; as _dead_letter_jobs.
+-- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
 create or replace function dead_letter_many(
   job_ids bigint[],
   tokens bigint[],
@@ -60,6 +60,6 @@ end
 $$;
 
 comment on function dead_letter_many is
-  'Ends many jobs as dead. errors has one element per job, a null one meaning ''failed''. Answers '
-  'one row per item in input order: (ordinal from 1, job_id, outcome as in dead_letter). A stale '
-  'item does not touch the others. Errors: 22023.';
+  'Fails several jobs permanently. errors has one element per job; null means ''failed''. Returns '
+  'one row per item in input order, with ordinal counted from 1 and outcome as in dead_letter. A '
+  'stale item does not affect the others. Errors: 22023.';

@@ -1,7 +1,7 @@
--- heartbeat: renews a lease: it then ends at now + extend, whatever was left of it.
+-- heartbeat: renews a lease and optionally records progress.
 --
 -- Locks:  the job's row.
--- Raises: 22023 for nulls and bad durations; JQ007 progress too large.
+-- Raises: 22023 for a null job_id or token or an invalid duration; JQ007 if progress is too large.
 create or replace function heartbeat(
   job_id bigint,
   token bigint,
@@ -24,13 +24,15 @@ begin
     raise exception 'progress is too large'
       using errcode = 'JQ007',
         detail = format('job %s', job_id),
-        hint = 'It may have 65536 bytes as JSON text.';
+        hint = format(
+          'progress has %s bytes as JSON text; the limit is 65536.', octet_length(progress::text));
   end if;
 end
 $$;
 
 comment on function heartbeat is
-  'Renews a lease, to end at now + extend (null: the job''s visibility timeout), whatever was left '
-  'of it. Answers outcome ''extended'', ''lost'' or ''gone'' as in ack, the new lease_until (null '
-  'unless extended) and observed_at, the database clock. A late heartbeat is lost. progress: any '
-  'JSON value up to 65536 bytes, shown by get_job; null leaves it. Errors: 22023, JQ007.';
+  'Sets the end of a lease to the current time plus extend (default: the job''s visibility '
+  'timeout), even if that shortens it. An expired lease cannot be renewed. progress is any JSON '
+  'value of up to 65536 bytes, shown by get_job; null keeps the previous value. Returns outcome '
+  '(''extended'', or ''lost'' or ''gone'' as in ack), lease_until (null unless extended) and '
+  'observed_at, the database time. Errors: 22023, JQ007.';

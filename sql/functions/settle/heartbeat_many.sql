@@ -1,8 +1,8 @@
--- heartbeat_many: renews many leases, each on its own merits.
+-- heartbeat_many: renews several leases and returns an outcome for each.
 --
--- Locks:  the rows, in id order.
--- Raises: 22023 for arrays with nulls or of unequal length, and for bad durations.
--- Notes:  A HOT update: neither lease_until nor progress is in any index.
+-- Locks:  the job rows, in id order.
+-- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
+-- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -83,8 +83,7 @@ end
 $$;
 
 comment on function heartbeat_many is
-  'Renews many leases. extends has one element per job, a null one meaning the job''s visibility '
-  'timeout; progresses likewise, null leaving it as it is. Answers one row per item in input '
-  'order: (ordinal from 1, job_id, outcome, lease_until and observed_at as in heartbeat). A stale '
-  'item does not touch the others, nor one with progress above 65536 bytes: ''progress too '
-  'large'', not renewed. Errors: 22023.';
+  'Renews several leases. extends and progresses have one element per job, with null as in '
+  'heartbeat. Returns one row per item in input order, with ordinal counted from 1 and the columns '
+  'of heartbeat. If progress exceeds 65536 bytes, the outcome is ''progress too large'' and that '
+  'lease is not renewed. A stale or rejected item does not affect the others. Errors: 22023.';

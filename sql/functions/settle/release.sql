@@ -1,7 +1,7 @@
--- release: gives a job back unrun, at no cost of an attempt; with a delay, a snooze.
+-- release: returns a job to its queue without using an attempt.
 --
 -- Locks:  as release_many.
--- Raises: 22023 for nulls and bad delays.
+-- Raises: 22023 for a null job_id or token or an invalid delay.
 create or replace function release(job_id bigint, token bigint, delay interval default null)
 returns text
 language plpgsql
@@ -15,5 +15,6 @@ end
 $$;
 
 comment on function release is
-  'Gives a job back at no cost of an attempt, to run again at once or after delay: for shutdown '
-  'and snooze. Answers ''released'', ''lost'' or ''gone'' as in ack. Errors: 22023.';
+  'Puts a job back in its queue without using an attempt, to run at once or after delay. Use it at '
+  'shutdown or to snooze a job. Returns ''released'', or ''lost'' or ''gone'' as in ack. Errors: '
+  '22023.';

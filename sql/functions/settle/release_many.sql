@@ -1,8 +1,8 @@
--- release_many: gives many jobs back at no cost of an attempt, each on its own merits.
+-- release_many: releases several jobs and returns an outcome for each.
 --
--- Locks:  the rows, in id order; a producer's locks in their lanes (_register_producer).
--- Raises: 22023 for arrays with nulls or of unequal length, and for bad delays.
--- Notes:  The token stays: it fences, and never falls. Only the attempt is given back.
+-- Locks:  the job rows, in id order; as _register_job_lanes.
+-- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
+-- Notes:  Only attempt is decremented. The fencing token must never decrease.
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -67,6 +67,6 @@ end
 $$;
 
 comment on function release_many is
-  'Gives many jobs back at no cost of an attempt. delays has one element per job, a null one '
-  'meaning at once. Answers one row per item in input order: (ordinal from 1, job_id, outcome as '
-  'in release). A stale item does not touch the others. Errors: 22023.';
+  'Puts several jobs back in their queues without using an attempt. delays has one element per '
+  'job; null means no delay. Returns one row per item in input order, with ordinal counted from 1 '
+  'and outcome as in release. A stale item does not affect the others. Errors: 22023.';

@@ -1,13 +1,12 @@
--- require_lease: goes on only if the caller still holds the lease, and lets nobody take it before
--- the caller's transaction ends.
+-- require_lease: checks a lease and protects the job until the transaction ends.
 --
--- Locks:  the job's row until the transaction ends, against its removal and against claims and
---         sweeps, which leave a locked row alone; not against heartbeats.
--- Raises: JQ002 lease lost; JQ003 no such job; 22023 for nulls.
--- Notes:  For effects and an ack that commit together: call it first, then write, then ack. The
---         lease may run out meanwhile; the lock holds off sweeps and claims, but the ack is then
---         'lost', so look at its answer, or extend the lease, here or in another session. If two
---         sessions do this with one lease, one of them ends with 40P01 at its ack.
+-- Locks:  the job's row FOR KEY SHARE. Deletes wait, claims and sweeps skip the row, and heartbeats
+--         proceed.
+-- Raises: JQ002 if the lease is lost; JQ003 if the job is not live; 22023 for a null argument.
+-- Notes:  To commit writes together with an ack, call this, write, and then ack. If the lease
+--         expires meanwhile, ack returns 'lost' despite the lock, so check its result or renew the
+--         lease from any session. If two sessions do this with the same lease, one ack fails with
+--         40P01.
 create or replace function require_lease(job_id bigint, token bigint)
 returns void
 language plpgsql
@@ -36,15 +35,16 @@ begin
     raise exception 'no such job'
       using errcode = 'JQ003',
         detail = format('job %s', job_id),
-        hint = 'It was finished, cancelled or died. Undo what was done for it.';
+        hint = 'The job is done, cancelled or dead. Roll back the transaction.';
   end if;
   raise exception 'the lease is lost'
     using errcode = 'JQ002',
       detail = format('job %s, token %s', job_id, token),
-      hint = 'Another claim holds the job or the lease ran out. Undo what was done for it.';
+      hint = 'The lease has expired or the job was claimed again. Roll back the transaction.';
 end
 $$;
 
 comment on function require_lease is
-  'Returns if the caller holds the job''s lease, and keeps it from others until the transaction '
-  'ends. Errors: JQ002 (another claim holds it, or it ran out), JQ003, 22023.';
+  'Raises an error unless the lease is valid, and prevents other transactions from claiming or '
+  'deleting the job until this one ends. Errors: JQ002 (the lease has expired or the job was '
+  'claimed again), JQ003, 22023.';

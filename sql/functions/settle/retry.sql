@@ -1,7 +1,7 @@
--- retry: gives a failed job back, to run again after a while; dead if this was its last attempt.
+-- retry: schedules another attempt of a failed job, or dead-letters it after its last attempt.
 --
 -- Locks:  as retry_many.
--- Raises: 22023 for nulls and bad delays.
+-- Raises: 22023 for a null job_id or token or an invalid delay.
 create or replace function retry(
   job_id bigint,
   token bigint,
@@ -23,6 +23,6 @@ end
 $$;
 
 comment on function retry is
-  'Gives a failed job back, to run again after delay, or after its own backoff if that is null. '
-  'error is kept, at most 8192 characters. Answers ''retried'', ''dead'' (that was the last '
-  'attempt: reason ''max attempts exceeded''), ''lost'' or ''gone'' as in ack. Errors: 22023.';
+  'Schedules another attempt of a failed job after delay (default: the job''s backoff). Stores the '
+  'first 8192 characters of error. Returns ''retried'', ''dead'' (no attempt was left; the reason '
+  'is ''max attempts exceeded''), or ''lost'' or ''gone'' as in ack. Errors: 22023.';

@@ -1,10 +1,10 @@
--- retry_many: gives many failed jobs back, each on its own merits.
+-- retry_many: retries several failed jobs and returns an outcome for each.
 --
--- Locks:  the rows, in id order; a producer's locks in their lanes (_register_producer).
--- Raises: 22023 for arrays with nulls or of unequal length, and for bad delays.
--- Notes:  All rows are locked at first: those at their last attempt go another way than the rest,
---         and in two rounds they would meet a heartbeat of the same jobs in the wrong order. The
---         run_at is new, so the job joins the end of its lane: claims do not look behind the mark.
+-- Locks:  the job rows, in id order; as _register_job_lanes and _dead_letter_jobs.
+-- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
+-- Notes:  All rows are locked first. Locking the exhausted jobs and the others separately could
+--         deadlock with heartbeat_many. A retried job gets a new run_at because claims do not scan
+--         below the watermark.
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -106,6 +106,6 @@ end
 $$;
 
 comment on function retry_many is
-  'Gives many failed jobs back. errors and delays have one element per job, a null one meaning '
-  'none and the job''s backoff. Answers one row per item in input order: (ordinal from 1, job_id, '
-  'outcome as in retry). A stale item does not touch the others. Errors: 22023.';
+  'Retries several failed jobs. errors and delays have one element per job; null means no new '
+  'error and the job''s backoff. Returns one row per item in input order, with ordinal counted '
+  'from 1 and outcome as in retry. A stale item does not affect the others. Errors: 22023.';
