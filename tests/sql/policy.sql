@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(57);
+select plan(58);
 
 -- Outcomes of calls, what a claim takes, and ends of what runs, by payload.
 create function pg_temp.put(queue text, payload text, key text default null, mode text default null)
@@ -130,6 +130,11 @@ select is((enqueue('short', dedup_key => 'w', dedup_for => '1 min')).outcome, 'e
 select set_config('test.ahead', '61 s', true);
 select is((enqueue('short', dedup_key => 'w', dedup_for => '1 min')).outcome, 'inserted',
   'until it is over');
+
+select enqueue_many('singleton', '{7}', dedup_keys => '{linked}', on_dead => 'run');
+select is(
+  (select group_key from jobs where payload = '7'), 'linked',
+  'singleton: a batch with link options is still grouped by key');
 
 select * from finish();
 rollback;

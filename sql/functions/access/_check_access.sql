@@ -13,12 +13,7 @@ begin
   if role is null or capability is null then
     raise exception 'role and capability must not be null' using errcode = '22023';
   end if;
-  if capability not in ('producer', 'worker', 'observer', 'admin') then
-    raise exception 'no such capability'
-      using errcode = '22023',
-        detail = format('capability "%s"', left(capability, 200)),
-        hint = 'It is producer, worker, observer or admin.';
-  end if;
+  perform _check_choice('capability', capability, '{producer,worker,observer,admin}');
   if not exists (select from pg_roles r where r.rolname = role) then
     raise exception 'no such role'
       using errcode = '22023',

@@ -34,8 +34,7 @@ stable
 set search_path from current
 as $$
 declare
-  s queue := before;
-  unknown text;
+  s queue;
 begin
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
@@ -48,79 +47,8 @@ begin
         hint = 'It is 1 to 268435455 bytes, the most a jsonb value holds.';
   end if;
   perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
-  select r into unknown
-  from unnest(reset) r
-  where r is null or r not in (
-    'max_attempts', 'visibility_timeout', 'retry_backoff', 'retry_factor', 'retry_delay',
-    'retry_max_delay', 'retry_jitter', 'expires_in', 'keep_done', 'keep_dead',
-    'dead_letter_queue', 'policy', 'max_running', 'rate_limit', 'rate_interval', 'group_limit',
-    'dead_group', 'notify', 'max_payload')
-  limit 1;
-  if found then
-    raise exception 'no such setting'
-      using errcode = '22023',
-        detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
-  end if;
 
-  if s.id is null or 'max_attempts' = any (reset) then
-    s.max_attempts := 5;
-  end if;
-  if s.id is null or 'visibility_timeout' = any (reset) then
-    s.visibility_timeout := '30 s';
-  end if;
-  if s.id is null or 'retry_backoff' = any (reset) then
-    s.retry_backoff := 'exponential';
-  end if;
-  if s.id is null or 'retry_factor' = any (reset) then
-    s.retry_factor := 2;
-  end if;
-  if s.id is null or 'retry_delay' = any (reset) then
-    s.retry_delay := '500 ms';
-  end if;
-  if s.id is null or 'retry_max_delay' = any (reset) then
-    s.retry_max_delay := '5 min';
-  end if;
-  if s.id is null or 'retry_jitter' = any (reset) then
-    s.retry_jitter := '[0.8,1.2]';
-  end if;
-  if 'expires_in' = any (reset) then
-    s.expires_in := null;
-  end if;
-  if 'keep_done' = any (reset) then
-    s.keep_done := null;
-  end if;
-  if s.id is null or 'keep_dead' = any (reset) then
-    s.keep_dead := '336 hours';
-  end if;
-  if 'dead_letter_queue' = any (reset) then
-    s.dead_letter_queue_id := null;
-  end if;
-  if s.id is null or 'policy' = any (reset) then
-    s.policy := 'standard';
-  end if;
-  if 'max_running' = any (reset) then
-    s.max_running := null;
-  end if;
-  if 'rate_limit' = any (reset) then
-    s.rate_limit := null;
-  end if;
-  if s.id is null or 'rate_interval' = any (reset) then
-    s.rate_interval := '1 s';
-  end if;
-  if s.id is null or 'group_limit' = any (reset) then
-    s.group_limit := 1;
-  end if;
-  if s.id is null or 'dead_group' = any (reset) then
-    s.dead_group := 'skip';
-  end if;
-  if s.id is null or 'notify' = any (reset) then
-    s.notify := true;
-  end if;
-  if s.id is null or 'max_payload' = any (reset) then
-    s.max_payload := 1048576;
-  end if;
-
+  s := _reset_queue_settings(before, reset);
   s.max_attempts := coalesce(max_attempts, s.max_attempts);
   s.visibility_timeout := coalesce(_fixed_interval(visibility_timeout), s.visibility_timeout);
   s.retry_backoff := coalesce(retry_backoff, s.retry_backoff);
@@ -156,7 +84,7 @@ begin
           hint = 'Name a queue whose own dead letters do not come back to this one.';
     end if;
   end if;
-  if s.group_limit > 1 and s.policy not in ('standard', 'short') then
+  if s.group_limit > 1 and _policy_serializes(s.policy) then
     raise exception 'the policy lets one job of a key run'
       using errcode = '22023',
         detail = format('policy = "%s", group_limit = %s', s.policy, s.group_limit),

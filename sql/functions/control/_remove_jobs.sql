@@ -1,7 +1,7 @@
 -- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
 -- wanted.
 --
--- Locks:  the rows, in the order of _subtree_ids; as _release_keys_and_slots, _delete_links and _record_link_outcome.
+-- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
 -- Raises: nothing.
 -- Notes:  Their children elsewhere go on, as jobs without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
@@ -25,10 +25,10 @@ begin
     where j.id = any (array(
       select x.id
       from job x
-      where x.lane_id between _remove_jobs.queue_id << 16 and (_remove_jobs.queue_id << 16) + 65535
+      where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
         and x.lane_id > 0
         and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = 4 then -x.id end nulls first, x.id
+      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
       for update
     ))
     returning j.id, j.linked,
@@ -38,9 +38,7 @@ begin
     array_agg(r.loose) filter (where (r.loose).job_id > 0)
   into gone, linked, ends
   from removed r;
-  perform _release_keys_and_slots(ends, undone => true);
-  perform _delete_links(linked);
-  perform _record_link_outcome(gone, 'cancelled');
+  perform _clean_up_jobs('cancelled', ends, linked, gone);
   return coalesce(cardinality(gone), 0)::bigint;
 end
 $$;

@@ -49,11 +49,10 @@ begin
     return false;
   end if;
   perform _lock_queue_table(linking => dead_letter_queue is not null);
-  -- Again, now that a dead letter queue cannot go.
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    made.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
   made.version := nextval(pg_get_serial_sequence('queue', 'version'));
   made.id := nextval(pg_get_serial_sequence('queue', 'id'));
   made.current := true;
@@ -65,7 +64,7 @@ begin
   if not found then
     return false;
   end if;
-  insert into lane (id) values ((made.id << 16) + 32768);
+  insert into lane (id) values (_lane_id(made.id));
   return true;
 end
 $$;

@@ -38,7 +38,7 @@ begin
   end if;
   if not force and exists (
     select from job j
-    where j.lane_id between target.id << 16 and (target.id << 16) + 65535 and j.lane_id > 0)
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
   then
     raise exception 'the queue has jobs'
       using errcode = 'JQ004',
@@ -51,10 +51,10 @@ begin
   if force then
     dropped := _remove_jobs(target.id, running => true);
   end if;
-  delete from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
+  delete from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
   delete from throttle t where t.queue_id = target.id;
   delete from passed_over p where p.queue_id = target.id;
-  delete from mark m where m.lane_id between target.id << 16 and (target.id << 16) + 65535;
+  delete from mark m where m.lane_id between _first_lane(target.id) and _last_lane(target.id);
   delete from mark m where m.lane_id = -target.id;
   return dropped;
 end

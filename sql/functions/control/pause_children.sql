@@ -30,7 +30,7 @@ begin
   where l.job_id = pause_children.job_id
     and l.child
     and j.lease_until is null
-    and (j.run_at < 'infinity' or j.turn > 2);
+    and (j.run_at < 'infinity' or _is_parked(j.turn));
   return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
 end
 $$;

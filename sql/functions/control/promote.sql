@@ -33,7 +33,7 @@ begin
       and j.run_at < 'infinity'
       and j.run_at > stamp;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'promoted';
     end if;
     state := _job_state(job_id);

@@ -31,7 +31,7 @@ begin
         hint = 'It is -32768 to 32767; higher runs first.';
   end if;
   loop
-    select (j.lane_id & -65536) + priority + 32768, j.lane_id, j.group_key is not null,
+    select _lane_id(_queue_of(j.lane_id), priority), j.lane_id, j.group_key is not null,
       coalesce(j.linked, false)
     into lane, before, ordered, linked
     from job j where j.id = reprioritize.job_id and j.lease_until is null;
@@ -41,12 +41,14 @@ begin
     update job j
     set lane_id = lane,
       run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = 0 then coalesce(j.resume_at, j.run_at) else j.resume_at end,
-      turn = case when j.turn = 0 and j.run_at < 'infinity' then 2 else j.turn end,
+      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+        else j.resume_at end,
+      turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
+        else j.turn end,
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;
   end loop;

@@ -27,16 +27,16 @@ begin
     update job j
     set run_at = greatest(j.resume_at, stamp),
       resume_at = case when j.turn is not null then j.resume_at end,
-      turn = case when j.turn is not null then 2 end,
+      turn = case when j.turn is not null then _turn_unparked() end,
       on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
       waits_for = null,
       awaited = j.turn is not null or j.awaited
     where j.id = resume.job_id
       and j.lane_id = lane
       and j.run_at = 'infinity'
-      and coalesce(j.turn, 0) < 3;
+      and _is_parked(j.turn) is not true;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'resumed';
     end if;
     state := _job_state(job_id);

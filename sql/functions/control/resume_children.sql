@@ -29,7 +29,7 @@ begin
   cross join lateral (select * from job x where x.id = l.on_id offset 0) j
   where l.job_id = resume_children.job_id
     and l.child
-    and j.run_at = 'infinity' and coalesce(j.turn, 0) < 3;
+    and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
   return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
 end
 $$;

@@ -26,11 +26,11 @@ begin
     set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
         else coalesce(j.resume_at, j.run_at) end,
       run_at = 'infinity',
-      turn = case when j.turn is not null then 0 end,
+      turn = case when j.turn is not null then _turn_queued() end,
       waits_for = null
     where j.id = suspend.job_id
       and j.lease_until is null
-      and (j.run_at < 'infinity' or j.turn > 2)
+      and (j.run_at < 'infinity' or _is_parked(j.turn))
     returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
     if found then
       perform _unpark_group_jobs(ends);

@@ -26,9 +26,9 @@ declare
 begin
   perform _check_caller('discard_dead');
   with removed as (
-    delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
+    delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
   )
-  select array_agg(row(r.id, r.queue_id, null, r.group_key, true)::loose_end)
+  select array_agg(_slot_item(r.queue_id, r.group_key))
   into ends
   from removed r
   where r.blocks;

@@ -58,7 +58,7 @@ begin
 
   if not dry_run then
     for lane, ordered, linked in
-      select (d.queue_id << 16) + d.priority + 32768, bool_or(d.group_key is not null),
+      select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
         coalesce(bool_or(d.linked), false)
       from dead_job d where d.id = any (ids) group by 1 order by 1
     loop
@@ -78,9 +78,9 @@ begin
       retry_max_delay, retry_jitter, headers, payload
     )
     overriding system value
-    select r.id, (r.queue_id << 16) + r.priority + 32768, stamp,
+    select r.id, _lane_id(r.queue_id, r.priority), stamp,
       case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then 2 end, r.group_key is not null, r.token, 0, r.error,
+      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null, r.token, 0, r.error,
       stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
       coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
       r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,

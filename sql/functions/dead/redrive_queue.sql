@@ -28,6 +28,8 @@ declare
   target constant queue := _find_queue(dead_letter_queue);
   clock constant timestamptz := _now();
   letter record;
+  origin queue;
+  group_key text;
   payload jsonb;
   headers jsonb;
   linked boolean;
@@ -45,7 +47,7 @@ begin
     from (
       select distinct l.id
       from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
       order by l.id desc
     ) lane
     cross join lateral (
@@ -74,10 +76,12 @@ begin
     if not dry_run then
       delete from job j where j.id = letter.id returning j.linked into linked;
       if linked or _pending_link_flags() is not null then
-        perform _delete_links(array[letter.id]);
-        perform _record_link_outcome(array[letter.id], 'acked');
+        perform _clean_up_jobs('acked', null, array[letter.id], array[letter.id]);
       end if;
-      job_id := _enqueue_dead_letter(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
+      origin := _find_queue(queue);
+      group_key := coalesce(
+        letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+      job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
     end if;
     return next;
   end loop;

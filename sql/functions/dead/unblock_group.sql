@@ -29,7 +29,7 @@ begin
   get diagnostics unblocked = row_count;
   if unblocked > 0 then
     perform _unpark_group_jobs(array(
-      select row(0, target.id, null, unblock_group.group_key, true)::loose_end
+      select _slot_item(target.id, unblock_group.group_key)
       from generate_series(1, target.group_limit)));
   end if;
   return unblocked;

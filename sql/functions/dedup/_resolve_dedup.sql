@@ -17,7 +17,7 @@ volatile
 set search_path from current
 as $$
 declare
-  passes boolean := target.policy in ('short', 'stately');
+  passes boolean := _policy_frees_key_on_claim(target.policy);
   passed boolean;
   holder bigint;
   other job;

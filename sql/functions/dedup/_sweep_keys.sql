@@ -24,7 +24,7 @@ declare
   rest timestamptz;
   removed bigint;
 begin
-  select k.head into start from mark k where k.lane_id = place order by k.seq desc limit 1;
+  select k.head into start from _watermark(place) k;
   if whole or start is null or start > clock then
     start := '-infinity';
   end if;

@@ -22,7 +22,7 @@ begin
   end if;
   return query
   select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and coalesce(j.turn, 0) < 3),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
     count(*) filter (where l.outcome = 'dead')
   from link l
   left join lateral (

@@ -41,11 +41,9 @@ begin
     select l.id, m.tail
     from (
       select distinct i.id from lane i
-      where i.id between target.id << 16 and (target.id << 16) + 65535
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
     ) l
-    left join lateral (
-      select k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.tail <= clock
+    left join _watermark(l.id) m on m.tail <= clock
   loop
     select count(*) as seen, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
@@ -74,7 +72,7 @@ begin
     told.scheduled := told.scheduled + seen.seen;
     told.exact := told.exact and seen.seen < bound;
 
-    select count(*) as seen, count(*) filter (where x.turn > 2) as waiting into seen
+    select count(*) as seen, count(*) filter (where _is_parked(x.turn)) as waiting into seen
     from (
       select j.turn from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'

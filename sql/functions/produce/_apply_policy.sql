@@ -27,7 +27,7 @@ begin
         hint = 'Give a dedup_key instead: jobs with the same one belong together.';
   end if;
   dedup_key := coalesce(dedup_key, '');
-  if target.policy <> 'short' then
+  if _policy_serializes(target.policy) then
     group_key := dedup_key;
   end if;
   if target.policy = 'singleton' then

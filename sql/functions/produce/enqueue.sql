@@ -56,6 +56,8 @@ as $$
 declare
   lane bigint;
   nobody_waits boolean;
+  target queue;
+  result record;
 begin
   if priority = 0
     and options = '{}'
@@ -66,7 +68,7 @@ begin
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
     select s.lane_id, s.clock, s.clock, s.version, s.clock + s.expires_in, s.keep_done, payload
     from (
-      select (q.id << 16) + 32768 as lane_id, q.version, q.expires_in, q.keep_done,
+      select _lane_id(q.id) as lane_id, q.version, q.expires_in, q.keep_done,
         _now() as clock
       from queue q
       where q.name = enqueue.queue collate "C"
@@ -75,112 +77,46 @@ begin
         and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
         -- test point: enqueue lock
-        and pg_try_advisory_xact_lock_shared(_lane_lock_key((q.id << 16) + 32768))
+        and pg_try_advisory_xact_lock_shared(_lane_lock_key(_lane_id(q.id)))
         and pg_try_advisory_xact_lock_shared(
-          _bucket_lock_key((q.id << 16) + 32768, current_timestamp))
+          _bucket_lock_key(_lane_id(q.id), current_timestamp))
       offset 0
     ) s
     -- test point: enqueue bucket check
     where _time_bucket(s.clock) = _time_bucket(current_timestamp)
-    returning id, 'inserted', lane_id, _no_idle_consumer(lane_id >> 16)
+    returning id, 'inserted', lane_id, _no_idle_consumer(_queue_of(lane_id))
     into job_id, outcome, lane, nobody_waits;
     if nobody_waits then
       return;
     end if;
     if lane is not null then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return;
     end if;
   end if;
 
-  declare
-    target constant queue := _find_queue(queue);
-    window_for constant interval := case when dedup_mode = 'debounce' then null else dedup_for end;
-    clock timestamptz;
-    since timestamptz;
-    replaced job;
-    waited boolean;
-    held boolean;
-  begin
-    priority := coalesce(priority, 0);
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-      timed => num_nonnulls(delay, run_at) > 0);
-    perform _check_group(group_key);
+  target := _find_queue(queue);
+  priority := coalesce(priority, 0);
+  perform _check_job(target, payload, headers, priority, delay, run_at);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    timed => num_nonnulls(delay, run_at) > 0);
+  perform _check_group(group_key);
+  if num_nonnulls(depends_on, on_dead) > 0 then
     perform _check_links(depends_on, on_dead);
-    perform _check_options(options);
-    if target.policy <> 'standard' then
-      select * into dedup_key, group_key
-      from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
-    end if;
-    outcome := 'inserted';
-    if dedup_key is not null then
-      replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
-        windowed => window_for is not null);
-      if replaced.id is not null and replaced.lane_id is null then
-        job_id := replaced.id;
-        outcome := 'existing';
-        return;
-      elsif replaced.id is not null then
-        outcome := 'replaced';
-      end if;
-    end if;
-
-    lane := (target.id << 16) + priority + 32768;
-    clock := _register_producer(lane);
-    if priority <> 0 or group_key is not null then
-      perform _add_lane(lane, ordered => group_key is not null);
-    end if;
-    -- One that has waited in its group, or has run, keeps its place, but stands where claims look.
-    waited := coalesce(replaced.turn > 0, false);
-    held := coalesce(replaced.run_at = 'infinity', false) and not waited;
-    since := case
-      when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
-    end;
-    run_at := case
-      when delay is not null then clock + _fixed_interval(delay)
-      when dedup_mode = 'debounce' then _debounce_run_at(
-        clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
-        case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
-      when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
-        then coalesce(replaced.resume_at, replaced.run_at)
-      else greatest(clock, run_at)
-    end;
-    insert into job (
-      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-      keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
-    )
-    overriding system value
-    values (
-      coalesce(replaced.id, nextval('job_id_seq')), lane,
-      case when held then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-      case when held or waited and group_key is not null then run_at end,
-      since, target.version,
-      case when group_key is not null then case when waited then 2 else 0 end end,
-      coalesce(replaced.token, 0),
-      greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in), _fixed_interval(expires_in),
-      target.keep_done, dedup_key, group_key, max_attempts, _fixed_interval(visibility_timeout),
-      retry_backoff, retry_factor, _fixed_interval(retry_delay), _fixed_interval(retry_max_delay), retry_jitter,
-      headers, payload
-    )
-    returning id into job_id;
-    if dedup_key is not null then
-      perform _assign_key(target.id, dedup_key, job_id, since, window_for);
-    end if;
-    if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
-      perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
-    end if;
-    if replaced.awaited then
-      perform _unpark_group_jobs(array[
-        _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-    end if;
-    if run_at < clock + interval '1 minute' then
-      perform _notify_if_idle(target.id);
-    end if;
-  end;
+  end if;
+  perform _check_options(options);
+  if target.policy <> 'standard' then
+    select * into dedup_key, group_key
+    from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+  end if;
+  result := _enqueue_job(
+    target, payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers);
+  job_id := result.job_id;
+  outcome := result.outcome;
 end
 $$;
 

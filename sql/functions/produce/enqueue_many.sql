@@ -43,153 +43,123 @@ as $$
 #variable_conflict use_column
 declare
   target queue;
-  base bigint;
-  clock timestamptz;
-  lane bigint;
-  inserted bigint;
-  own text[];
+  keys text[];
   groups text[];
-  keeps boolean;
+  keeps_holder boolean;
   holders bigint[];
+  new_items bigint[];
   k record;
-  places bigint[];
-  entered record;
+  result record;
   ids bigint[];
   outcomes text[];
 begin
+  -- Fast path: only payloads.
   select q.* into target from queue q where q.name = enqueue_many.queue collate "C" and q.current;
-  if not coalesce(
-    target.policy = 'standard'
+  if target.policy = 'standard'
     and array_ndims(payloads) = 1
     and array_lower(payloads, 1) = 1
     and options = '{}'
     and num_nonnulls(headers, priorities, delays, run_ats, max_attempts, visibility_timeout,
       expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
       group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
-      on_dead) = 0,
-    false)
+      on_dead) = 0
   then
-    target := _find_queue(queue);
-    perform _check_enqueue_arrays(payloads,
-      array[_array_bounds(headers), _array_bounds(priorities), _array_bounds(delays), _array_bounds(run_ats),
-        _array_bounds(group_keys), _array_bounds(dedup_keys)]);
-    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    perform _check_options(options);
-    perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
-      group_keys);
-    perform _check_links(depends_on, on_dead);
-    if cardinality(payloads) = 0 then
-      return;
-    end if;
-    own := dedup_keys;
-    if target.policy <> 'standard' then
-      select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
-      into own, groups
-      from generate_series(1, cardinality(payloads)) u (ordinal)
-      cross join lateral _apply_policy(
-        target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
-    end if;
-    own := case when num_nonnulls(variadic own) > 0 then own end;
-    keeps := coalesce(dedup_mode, 'ignore') = 'ignore'
-      and target.policy not in ('short', 'stately');
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats)
-    where own is not null;
-    if own is not null and not (keeps and target.policy = 'standard' and dedup_for is null) then
-      for k in
-        select * from _reserve_keys(target.id, own, not keeps,
-          windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
-      loop
-        ids[k.place] := k.holder;
-        outcomes[k.place] := 'existing';
-        if k.holder is null or not keeps then
-          entered := enqueue(
-            queue, payloads[k.place], priorities[k.place], delays[k.place], run_ats[k.place],
-            max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-            retry_max_delay, retry_jitter, group_keys[k.place], dedup_keys[k.place],
-            case when dedup_keys[k.place] is not null then dedup_mode end,
-            case when dedup_keys[k.place] is not null then dedup_for end,
-            case when dedup_keys[k.place] is not null then dedup_max_wait end, parent_id,
-            depends_on, on_dead, headers[k.place]);
-          ids[k.place] := entered.job_id;
-          outcomes[k.place] := entered.outcome;
-        end if;
-      end loop;
-      return query
-      select u.ordinal, u.job_id, u.outcome
-      from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
-      return;
-    end if;
-    if num_nonnulls(own, parent_id, depends_on, on_dead) > 0 then
-      if own is not null then
-        select array_agg(k.holder order by k.place),
-          coalesce(array_agg(k.place order by k.place) filter (where k.is_new), '{}')
-        into holders, places
-        from _reserve_keys(target.id, own, replacing => false, windowed => false) k;
-      end if;
-      ids := array(
-        select e.job_id from enqueue_many(
-          queue, _array_select(payloads, places), _array_select(priorities, places), _array_select(delays, places),
-          _array_select(run_ats, places), _array_select(headers, places), max_attempts, visibility_timeout,
-          expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
-          _array_select(group_keys, places)) e
-        order by e.ordinal);
-      perform _link_new_jobs(ids, parent_id, depends_on, on_dead) where cardinality(ids) > 0;
-      return query select * from _assign_keys(target.id, ids, own, holders, places);
-      return;
-    end if;
-    group_keys := coalesce(groups, group_keys);
+    return query
+    select u.ordinal, u.job_id, 'inserted'
+    from unnest(_insert_jobs(target, payloads)) with ordinality u (job_id, ordinal);
+    return;
   end if;
 
-  base := (target.id << 16) + 32768;
-  for lane in
-    select distinct base + coalesce(p, 0)
-    from unnest(coalesce(priorities, '{0}')) p
-    order by 1
-  loop
-    clock := _register_producer(lane);
-    if lane <> base or group_keys is not null then
-      perform _add_lane(lane, ordered => group_keys is not null);
-    end if;
-  end loop;
-
-  return query
-  with inserted as (
-    insert into job (
-      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
-    )
-    select base + coalesce(x.priority, 0), x.due, clock, target.version,
-      case when x.group_key is not null then 0 end,
-      x.due + coalesce(_fixed_interval(enqueue_many.expires_in), target.expires_in),
-      _fixed_interval(enqueue_many.expires_in), target.keep_done, x.group_key, enqueue_many.max_attempts,
-      _fixed_interval(enqueue_many.visibility_timeout), enqueue_many.retry_backoff,
-      enqueue_many.retry_factor, _fixed_interval(enqueue_many.retry_delay),
-      _fixed_interval(enqueue_many.retry_max_delay), enqueue_many.retry_jitter, x.headers, x.payload
-    from (
-      select u.payload, u.headers, u.priority, u.group_key,
-        case when u.delay is null then greatest(clock, u.run_at)
-          else clock + _fixed_interval(u.delay) end as due
-      from unnest(payloads, enqueue_many.headers, priorities, group_keys, delays, run_ats)
-        with ordinality u (payload, headers, priority, group_key, delay, run_at, ordinal)
-      where _is_valid_job(
-        u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
-      order by u.ordinal
-    ) x
-    returning id
-  )
-  select row_number() over (order by i.id), i.id, 'inserted' from inserted i;
-  get diagnostics inserted = row_count;
-  if inserted < cardinality(payloads) then
+  target := _find_queue(queue);
+  if payloads is null then
+    raise exception 'payloads must not be null' using errcode = '22023';
+  end if;
+  perform _check_arrays(
+    '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+    array[
+      _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+      _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+      _array_bounds(dedup_keys)]);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_options(options);
+  perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+    group_keys);
+  perform _check_links(depends_on, on_dead);
+  if cardinality(payloads) = 0 then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  if num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  else
+    keys := null;
   end if;
 
-  perform _notify_if_idle(target.id)
-  where num_nonnulls(delays, run_ats) = 0 or exists (
-    select
-    from unnest(payloads, delays, run_ats) u (payload, delay, run_at)
-    where coalesce(clock + u.delay, u.run_at, clock) < clock + interval '1 minute');
+  -- Keys with replacement, a window or a policy require one enqueue per item.
+  keeps_holder := coalesce(dedup_mode, 'ignore') = 'ignore'
+    and not _policy_frees_key_on_claim(target.policy);
+  if keys is not null and not (keeps_holder and target.policy = 'standard' and dedup_for is null)
+  then
+    for k in
+      select * from _reserve_keys(target.id, keys, not keeps_holder,
+        windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
+    loop
+      ids[k.place] := k.holder;
+      outcomes[k.place] := 'existing';
+      if k.holder is null or not keeps_holder then
+        result := enqueue(
+          queue, payloads[k.place], priorities[k.place], delays[k.place], run_ats[k.place],
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_keys[k.place], dedup_keys[k.place],
+          case when dedup_keys[k.place] is not null then dedup_mode end,
+          case when dedup_keys[k.place] is not null then dedup_for end,
+          case when dedup_keys[k.place] is not null then dedup_max_wait end, parent_id,
+          depends_on, on_dead, headers[k.place]);
+        ids[k.place] := result.job_id;
+        outcomes[k.place] := result.outcome;
+      end if;
+    end loop;
+    return query
+    select u.ordinal, u.job_id, u.outcome
+    from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
+    return;
+  end if;
+
+  -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+  if keys is not null then
+    select array_agg(r.holder order by r.place),
+      coalesce(array_agg(r.place order by r.place) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key.
+    target := _find_queue(queue);
+  end if;
+  if cardinality(payloads) > 0 then
+    ids := _insert_jobs(
+      target, payloads, priorities, delays, run_ats, headers, groups, max_attempts,
+      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+    end if;
+  end if;
+  return query select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
 end
 $$;
 

@@ -17,23 +17,13 @@ begin
   if not coalesce(octet_length(name) between 1 and 200, false) then
     raise exception 'name must have 1 to 200 bytes' using errcode = '22023';
   end if;
-  if misfire not in ('skip', 'one', 'all') then
-    raise exception 'unknown misfire'
-      using errcode = '22023',
-        detail = format('misfire = "%s"', left(misfire, 200)),
-        hint = 'It is skip, one or all: what becomes of ticks that were missed.';
-  end if;
+  perform _check_choice('misfire', misfire, '{skip,one,all}');
   perform _check_duration('misfire_window', misfire_window);
   if misfire_window < interval '1 second' then
     raise exception 'misfire_window must be at least one second'
       using errcode = '22023', detail = format('misfire_window = %s', misfire_window);
   end if;
-  if overlap not in ('allow', 'skip') then
-    raise exception 'unknown overlap'
-      using errcode = '22023',
-        detail = format('overlap = "%s"', left(overlap, 200)),
-        hint = 'It is allow or skip: what a tick does while the job before is not finished.';
-  end if;
+  perform _check_choice('overlap', overlap, '{allow,skip}');
 end
 $$;
 

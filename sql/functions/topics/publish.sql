@@ -82,7 +82,7 @@ begin
   end loop;
 
   foreach target in array targets loop
-    lane := (target.id << 16) + priority + 32768;
+    lane := _lane_id(target.id, priority);
     clock := _register_producer(lane);
     if priority <> 0 or group_key is not null then
       perform _add_lane(lane, ordered => group_key is not null);
@@ -93,8 +93,8 @@ begin
     lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
     headers, payload
   )
-  select (t.id << 16) + priority + 32768, run_at, clock, t.version,
-    case when group_key is not null then 0 end,
+  select _lane_id(t.id, priority), run_at, clock, t.version,
+    case when group_key is not null then _turn_queued() end,
     run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
     headers, payload
   from unnest(targets) t;

@@ -27,12 +27,7 @@ begin
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;
   end if;
-  if dedup_mode not in ('ignore', 'replace', 'debounce') then
-    raise exception 'unknown dedup_mode'
-      using errcode = '22023',
-        detail = format('dedup_mode = "%s"', left(dedup_mode, 200)),
-        hint = 'It is ignore, replace or debounce.';
-  end if;
+  perform _check_choice('dedup_mode', dedup_mode, '{ignore,replace,debounce}');
   if dedup_key is null then
     raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
       using errcode = '22023';

@@ -15,14 +15,8 @@ begin
   then
     perform _find_queue(queue);
   end if;
-  if state not in (
-    'ready', 'scheduled', 'waiting', 'suspended', 'running', 'dead', 'done', 'cancelled')
-  then
-    raise exception 'no such state'
-      using errcode = '22023',
-        detail = format('state = "%s"', left(state, 200)),
-        hint = 'It is ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-  end if;
+  perform _check_choice('state', state,
+    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
 end
 $$;
 

@@ -38,18 +38,8 @@ begin
         detail = format('rate_interval = %s', rate_interval),
         hint = 'It is 1 ms or more.';
   end if;
-  if policy not in ('standard', 'short', 'singleton', 'stately', 'exclusive') then
-    raise exception 'unknown policy'
-      using errcode = '22023',
-        detail = format('policy = "%s"', left(policy, 200)),
-        hint = 'It is standard, short, singleton, stately or exclusive.';
-  end if;
-  if dead_group not in ('skip', 'block') then
-    raise exception 'unknown dead_group'
-      using errcode = '22023',
-        detail = format('dead_group = "%s"', left(dead_group, 200)),
-        hint = 'It is skip or block.';
-  end if;
+  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
+  perform _check_choice('dead_group', dead_group, '{skip,block}');
 end
 $$;
 

@@ -18,12 +18,7 @@ begin
         detail = format('%s of them, at most 1000', cardinality(depends_on)),
         hint = 'Make them children of one job, and depend on that.';
   end if;
-  if on_dead not in ('run', 'cancel', 'hold') then
-    raise exception 'unknown on_dead'
-      using errcode = '22023',
-        detail = format('on_dead = "%s"', left(on_dead, 200)),
-        hint = 'It is run, cancel or hold.';
-  end if;
+  perform _check_choice('on_dead', on_dead, '{run,cancel,hold}');
 end
 $$;
 

@@ -25,14 +25,12 @@ begin
   end if;
   perform _check_lease('visibility_timeout', visibility_timeout);
   perform _check_duration('expires_in', expires_in);
+  if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
+    return;
+  end if;
   perform _check_duration('retry_delay', retry_delay);
   perform _check_duration('retry_max_delay', retry_max_delay);
-  if retry_backoff not in ('fixed', 'linear', 'exponential') then
-    raise exception 'unknown retry_backoff'
-      using errcode = '22023',
-        detail = format('retry_backoff = "%s"', left(retry_backoff, 200)),
-        hint = 'It is fixed, linear or exponential.';
-  end if;
+  perform _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',

@@ -1,0 +1,119 @@
+-- _enqueue_job: inserts, replaces or deduplicates one job. The caller has validated the arguments
+-- and applied the queue's policy.
+--
+-- Locks:  as _register_producer, _resolve_dedup and _link_new_jobs.
+-- Raises: as _resolve_dedup and _link_new_jobs.
+-- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
+--         it has expired or gets a run time or another priority. If that position is in the past,
+--         expires_in counts from now.
+--         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
+--         window; see table dedup.
+create or replace function _enqueue_job(
+  target queue,
+  payload jsonb,
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for constant interval := case when dedup_mode = 'debounce' then null else dedup_for end;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  replaced job;
+  waited boolean;
+  held boolean;
+begin
+  outcome := 'inserted';
+  if dedup_key is not null then
+    replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
+      windowed => window_for is not null);
+    if replaced.id is not null and replaced.lane_id is null then
+      job_id := replaced.id;
+      outcome := 'existing';
+      return;
+    elsif replaced.id is not null then
+      outcome := 'replaced';
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, priority);
+  clock := _register_producer(lane);
+  if priority <> 0 or group_key is not null then
+    perform _add_lane(lane, ordered => group_key is not null);
+  end if;
+  -- One that has waited in its group, or has run, keeps its place, but stands where claims look.
+  waited := coalesce(replaced.turn > _turn_queued(), false);
+  held := coalesce(replaced.run_at = 'infinity', false) and not waited;
+  since := case
+    when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
+  end;
+  run_at := case
+    when delay is not null then clock + _fixed_interval(delay)
+    when dedup_mode = 'debounce' then _debounce_run_at(
+      clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
+    when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
+      then coalesce(replaced.resume_at, replaced.run_at)
+    else greatest(clock, run_at)
+  end;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(replaced.id, nextval('job_id_seq')), lane,
+    case when held then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when held or waited and group_key is not null then run_at end,
+    since, target.version,
+    case when group_key is null then null when waited then _turn_unparked() else _turn_queued() end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in),
+    _fixed_interval(expires_in), target.keep_done, dedup_key, group_key, max_attempts,
+    _fixed_interval(visibility_timeout), retry_backoff, retry_factor, _fixed_interval(retry_delay),
+    _fixed_interval(retry_max_delay), retry_jitter, headers, payload
+  )
+  returning id into job_id;
+  if dedup_key is not null then
+    perform _assign_key(target.id, dedup_key, job_id, since, window_for);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
+    perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if run_at < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+comment on function _enqueue_job is 'Inserts, replaces or deduplicates one job. Private.';

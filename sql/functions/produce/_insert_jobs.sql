@@ -1,0 +1,84 @@
+-- _insert_jobs: inserts a nonempty batch of jobs in one statement and returns their ids.
+--
+-- Locks:  as _register_producer, for each priority.
+-- Raises: as _check_jobs.
+-- Notes:  Ids are assigned in input order, which is the run order for equal run times and
+--         priorities. The insert skips invalid items; _check_jobs then raises the error for the
+--         first one, which rolls back the rest.
+create or replace function _insert_jobs(
+  target queue,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  group_keys text[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane bigint;
+  clock timestamptz;
+  ids bigint[];
+  first_due timestamptz;
+begin
+  for lane in
+    select distinct _lane_id(target.id, coalesce(p, 0))
+    from unnest(coalesce(priorities, '{0}')) p
+    order by 1
+  loop
+    clock := _register_producer(lane);
+    if lane <> _lane_id(target.id) or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, headers, payload
+    )
+    select _lane_id(target.id, coalesce(x.priority, 0)), x.due, clock, target.version,
+      case when x.group_key is not null then _turn_queued() end,
+      x.due + coalesce(_fixed_interval(expires_in), target.expires_in), _fixed_interval(expires_in),
+      target.keep_done, x.group_key, max_attempts, _fixed_interval(visibility_timeout),
+      retry_backoff, retry_factor, _fixed_interval(retry_delay), _fixed_interval(retry_max_delay),
+      retry_jitter, x.headers, x.payload
+    from (
+      select u.payload, u.headers, u.priority, u.group_key,
+        case when u.delay is null then greatest(clock, u.run_at)
+          else clock + _fixed_interval(u.delay) end as due
+      from unnest(payloads, headers, priorities, group_keys, delays, run_ats)
+        with ordinality u (payload, headers, priority, group_key, delay, run_at, ordinal)
+      where _is_valid_job(
+        u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+      order by u.ordinal
+    ) x
+    returning id, run_at
+  )
+  select array_agg(i.id order by i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if first_due < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _insert_jobs is
+  'Inserts a nonempty batch of jobs in one statement and returns their ids. Private.';

@@ -1,0 +1,12 @@
+-- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _policy_frees_key_on_claim(policy text)
+returns boolean
+language sql
+immutable
+return policy in ('short', 'stately');
+
+comment on function _policy_frees_key_on_claim is
+  'Returns whether a queue policy frees a key when its job is claimed. Private.';

@@ -1,0 +1,12 @@
+-- _policy_serializes: returns whether a queue policy runs one job per key at a time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _policy_serializes(policy text)
+returns boolean
+language sql
+immutable
+return policy in ('singleton', 'stately', 'exclusive');
+
+comment on function _policy_serializes is
+  'Returns whether a queue policy runs one job per key at a time. Private.';
