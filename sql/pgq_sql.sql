@@ -1562,13 +1562,13 @@ return turn >= _turn_parked_group();
 comment on function _is_parked is
   'Returns whether job.turn is one of the two parked states, or null if it is null. Private.';
 
--- _capabilities: who may call what: the one place that says so.
+-- _capabilities: returns the functions and views that each capability may use.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Siblings, not a ladder: a producer cannot settle, a worker cannot administer. `owner`
---         stands for what nobody is given. _now is among the observer's because views call it as
---         the reader.
+-- Notes:  Capabilities do not include each other: a producer cannot settle jobs and a worker cannot
+--         administer queues. `owner` cannot be granted. Observers need _now because views call it
+--         with the reader's privileges.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
 language sql
@@ -1653,13 +1653,54 @@ as $$
 $$;
 
 comment on function _capabilities is
-  'Which capability may use which function or view, one row each: the access matrix. Private.';
+  'Returns the functions and views that each capability may use. Private.';
 
--- _check_batch_keys: _check_dedup and _check_group for a batch, whose options hold for all its items.
+-- _check_arrays: rejects parallel arrays whose indexes do not correspond.
+--
+-- Locks:  none.
+-- Raises: 22023 unless all have one dimension, start at index 1 and have the same length.
+-- Notes:  bounds holds the _array_bounds of each named array, or null if it was omitted.
+create or replace function _check_arrays(names text[], bounds text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  lengths text[];
+begin
+  if bounds[1] like '[1:%' and bounds[1] not like '%][%'
+    and (bounds[1] <> any (bounds)) is not true
+  then
+    return;
+  end if;
+  for i in 1..cardinality(bounds) loop
+    if bounds[i] !~ '^.1:[0-9]*.$' then
+      raise exception '% must be a one-dimensional array that starts at index 1', names[i]
+        using errcode = '22023',
+          detail = format('its bounds are %s', bounds[i]),
+          hint = 'A slice such as items[:] starts at index 1.';
+    end if;
+    lengths[i] := coalesce(substring(bounds[i] from ':([0-9]+)'), '0');
+    if bounds[i] <> bounds[1] then
+      raise exception '% has % % but % has %',
+        names[1], lengths[1], case lengths[1] when '1' then 'element' else 'elements' end,
+        names[i], lengths[i]
+        using errcode = '22023';
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _check_arrays is
+  'Rejects parallel arrays whose indexes do not correspond. Private.';
+
+-- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
 -- Locks:  none.
 -- Raises: 22023; DETAIL names the item.
--- Notes:  A batch with keys may have items without: their mode is checked all the same.
+-- Notes:  The dedup options apply to the whole batch, so they are also checked for items without a
+--         key. '-' stands in for the missing key.
 create or replace function _check_batch_keys(
   dedup_keys text[],
   dedup_mode text,
@@ -1685,7 +1726,7 @@ end
 $$;
 
 comment on function _check_batch_keys is
-  'Refuses impossible dedup and group keys of a batch (22023). Private.';
+  'Validates the dedup options and group keys of a batch. Private.';
 
 -- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
@@ -1726,11 +1767,33 @@ $$;
 comment on function _check_caller is
   'Rejects a caller that can execute a function only because it is open to PUBLIC. Private.';
 
--- _check_dead_letter: refuses a dead letter that cannot become a job of its queue of origin again.
+-- _check_choice: rejects a value that is not one of the choices. Null is accepted.
 --
 -- Locks:  none.
--- Raises: JQ001 the queue is gone; JQ007 it takes smaller payloads now; 22023 headers that are no
---         object. DETAIL names the letter.
+-- Raises: 22023.
+create or replace function _check_choice(what text, value text, choices text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value <> all (choices) then
+    raise exception 'unknown %', what
+      using errcode = '22023',
+        detail = format('%s = "%s"', what, left(value, 200)),
+        hint = format('Valid values are: %s.', array_to_string(choices, ', '));
+  end if;
+end
+$$;
+
+comment on function _check_choice is 'Rejects a value that is not one of the choices. Private.';
+
+-- _check_dead_letter: rejects a dead letter that its original queue cannot accept.
+--
+-- Locks:  none.
+-- Raises: JQ001 if the queue was dropped; JQ007 if the payload exceeds its current max_payload;
+--         22023 if headers is not an object. DETAIL names the dead letter.
 create or replace function _check_dead_letter(
   letter_id bigint,
   queue text,
@@ -1746,7 +1809,7 @@ declare
   detail text;
   hint text;
 begin
-  -- Only a bad one pays for the subtransaction.
+  -- Avoid the subtransaction for a valid dead letter.
   if exists (
     select
     from queue q
@@ -1768,13 +1831,13 @@ end
 $$;
 
 comment on function _check_dead_letter is
-  'Refuses a dead letter that cannot be replayed (JQ001, JQ007, 22023), naming it. Private.';
+  'Rejects a dead letter that its original queue cannot accept. Private.';
 
--- _check_dedup: refuses dedup options that cannot be, or not together. timed: whether the job has a
--- delay or run_at.
+-- _check_dedup: rejects invalid or conflicting dedup options.
 --
 -- Locks:  none.
 -- Raises: 22023.
+-- Notes:  timed is true if the job has a delay or run_at. item is its index in a batch.
 create or replace function _check_dedup(
   dedup_key text,
   dedup_mode text,
@@ -1794,50 +1857,44 @@ begin
       using errcode = '22023',
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'For a longer one use its hash.';
+        hint = 'Hash longer keys.';
   end if;
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;
   end if;
-  if dedup_mode not in ('ignore', 'replace', 'debounce') then
-    raise exception 'unknown dedup_mode'
-      using errcode = '22023',
-        detail = format('dedup_mode = "%s"', left(dedup_mode, 200)),
-        hint = 'It is ignore, replace or debounce.';
-  end if;
+  perform _check_choice('dedup_mode', dedup_mode, '{ignore,replace,debounce}');
   if dedup_key is null then
-    raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
       using errcode = '22023';
   end if;
   perform _check_duration('dedup_for', dedup_for);
   perform _check_duration('dedup_max_wait', dedup_max_wait);
   if dedup_mode = 'debounce' and dedup_for is null then
-    raise exception 'debounce needs dedup_for'
-      using errcode = '22023', hint = 'How long it has to be quiet before the job runs.';
+    raise exception 'dedup_mode "debounce" requires dedup_for'
+      using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';
   end if;
   if dedup_mode = 'debounce' and timed then
-    raise exception 'debounce sets the run time itself'
+    raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
       using errcode = '22023',
         detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
-        hint = 'Leave them out: dedup_for and dedup_max_wait say when it runs.';
+        hint = 'dedup_for and dedup_max_wait determine the run time.';
   end if;
   if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
-    raise exception 'dedup_max_wait is for debounce' using errcode = '22023';
+    raise exception 'dedup_max_wait requires dedup_mode "debounce"' using errcode = '22023';
   end if;
 end
 $$;
 
-comment on function _check_dedup is
-  'Refuses impossible dedup options (22023), naming the item of a batch; null means not given. '
-  'Private.';
+comment on function _check_dedup is 'Rejects invalid or conflicting dedup options. Private.';
 
--- _check_duration: refuses a duration outside 0 to 9,007,199,254,740 ms, the range in which every
--- whole millisecond is exact in a double. Null is accepted: the option was not given.
+-- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
+-- infinity if forever is true.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  Compared twice: PostgreSQL compares with years of 360 days, and _fixed_interval counts 365.25, so
---         that '-1 year 360 days' is 0 for the first and minus five days for the second.
+-- Notes:  A double represents every whole millisecond of this range exactly.
+--         The range is tested twice because interval comparison uses 360-day years and
+--         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
 create or replace function _check_duration(
   what text,
   duration interval,
@@ -1863,45 +1920,13 @@ begin
 end
 $$;
 
-comment on function _check_duration is
-  'Refuses a duration outside 0 to 9007199254740 ms (22023); null passes, and infinity where '
-  'asked for. Private.';
+comment on function _check_duration is 'Rejects a duration outside 0 to 9007199254740 ms. Private.';
 
--- _check_enqueue_arrays: refuses arrays that do not describe one item per place.
---
--- Locks:  none.
--- Raises: 22023 for null payloads, several dimensions, unequal lengths, and arrays that do not
---         count from 1: the places of an item would not agree.
-create or replace function _check_enqueue_arrays(payloads jsonb[], others text[])
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  expected constant text := format('[1:%s]', nullif(cardinality(payloads), 0));
-begin
-  if payloads is null then
-    raise exception 'payloads must not be null' using errcode = '22023';
-  end if;
-  if _array_bounds(payloads) <> expected or expected <> any (others) then
-    raise exception 'arrays must have one element per payload, counted from 1'
-      using errcode = '22023',
-        detail = format('payloads%s', array_dims(payloads)),
-        hint = 'A slice such as delays[:] counts from 1.';
-  end if;
-end
-$$;
-
-comment on function _check_enqueue_arrays is
-  'Refuses payloads that are null or not counted from 1 and arrays of other lengths (22023); '
-  '`others` are their _array_bounds, null for those not given. Private.';
-
--- _check_filter: refuses a queue or state that no job can have; null passes.
+-- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  A dropped queue still has dead and done jobs, so its name passes.
+-- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
 create or replace function _check_filter(queue text, state text)
 returns void
 language plpgsql
@@ -1914,21 +1939,14 @@ begin
   then
     perform _find_queue(queue);
   end if;
-  if state not in (
-    'ready', 'scheduled', 'waiting', 'suspended', 'running', 'dead', 'done', 'cancelled')
-  then
-    raise exception 'no such state'
-      using errcode = '22023',
-        detail = format('state = "%s"', left(state, 200)),
-        hint = 'It is ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-  end if;
+  perform _check_choice('state', state,
+    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
 end
 $$;
 
-comment on function _check_filter is
-  'Refuses a queue name that was never used (JQ001) and an unknown state (22023). Private.';
+comment on function _check_filter is 'Rejects an unknown queue or state in a job filter. Private.';
 
--- _check_group: refuses a group key that cannot be; null means not given.
+-- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -1944,18 +1962,19 @@ begin
       using errcode = '22023',
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'For a longer one use its hash.';
+        hint = 'Hash longer keys.';
   end if;
 end
 $$;
 
-comment on function _check_group is
-  'Refuses an impossible group_key (22023), naming the item of a batch; null passes. Private.';
+comment on function _check_group is 'Rejects an empty or oversized group key. Private.';
 
--- _check_job: refuses what cannot become a job.
+-- _check_job: validates the payload, headers, priority and run time of a job.
 --
 -- Locks:  none.
--- Raises: JQ007 payload or headers too large; 22023 the rest.
+-- Raises: JQ007 if the payload or headers are too large; otherwise 22023.
+-- Notes:  Sizes are measured as JSON text, because a small stored value such as 1e131071 prints as
+--         131,072 bytes.
 create or replace function _check_job(
   target queue,
   payload jsonb,
@@ -1974,7 +1993,7 @@ declare
 begin
   if payload is null then
     raise exception 'payload must not be null'
-      using errcode = '22023', hint = 'For a job without one use ''{}'' or ''null''::jsonb.';
+      using errcode = '22023', hint = 'For an empty payload, use ''{}'' or ''null''::jsonb.';
   end if;
   size := octet_length(payload::text);
   if size > target.max_payload then
@@ -2000,7 +2019,7 @@ begin
     raise exception 'priority is out of range'
       using errcode = '22023',
         detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
+        hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
   if delay is not null then
     perform _check_duration('delay', delay);
@@ -2011,18 +2030,18 @@ begin
     raise exception 'run_at is out of range'
       using errcode = '22023',
         detail = format('run_at = %s', run_at),
-        hint = 'It is an instant of the next 285 years, or a past one, which means now.';
+        hint = 'Use a finite time at most 285 years from now. A past time means now.';
   end if;
 end
 $$;
 
 comment on function _check_job is
-  'Refuses a payload, headers, priority, delay or run_at that cannot be (JQ007, 22023). Private.';
+  'Validates the payload, headers, priority and run time of a job. Private.';
 
--- _check_jobs: refuses a batch of which some item cannot become a job.
+-- _check_jobs: raises the error of _check_job for the first invalid item of a batch.
 --
 -- Locks:  none.
--- Raises: JQ007, 22023; DETAIL names the first such item.
+-- Raises: JQ007, 22023; DETAIL names the item.
 create or replace function _check_jobs(
   target queue,
   payloads jsonb[],
@@ -2037,11 +2056,11 @@ stable
 set search_path from current
 as $$
 declare
-  suspect record;
+  invalid record;
   detail text;
   hint text;
 begin
-  select * into suspect
+  select * into invalid
   from unnest(payloads, headers, priorities, delays, run_ats)
     with ordinality u (payload, headers, priority, delay, run_at, ordinal)
   where not _is_valid_job(
@@ -2052,21 +2071,21 @@ begin
     return;
   end if;
   begin
-    perform _check_job(target, suspect.payload, suspect.headers, coalesce(suspect.priority, 0),
-      suspect.delay, suspect.run_at);
+    perform _check_job(target, invalid.payload, invalid.headers, coalesce(invalid.priority, 0),
+      invalid.delay, invalid.run_at);
   exception when others then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
       using errcode = sqlstate, hint = hint,
-        detail = concat_ws(': ', format('item %s', suspect.ordinal), nullif(detail, ''));
+        detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
   end;
 end
 $$;
 
 comment on function _check_jobs is
-  'Raises what _check_job raises for the first item that cannot be a job, naming it. Private.';
+  'Raises the error of _check_job for the first invalid item of a batch. Private.';
 
--- _check_lease: refuses a duration that cannot be the length of a lease; null passes.
+-- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -2085,10 +2104,9 @@ begin
 end
 $$;
 
-comment on function _check_lease is 'Refuses a duration that no lease may have (22023). Private.';
+comment on function _check_lease is 'Rejects an invalid lease duration. Private.';
 
--- _check_limits: refuses a policy, limits and group settings that make no sense; null means not
--- given.
+-- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -2118,34 +2136,26 @@ begin
     raise exception '% is out of range', name
       using errcode = '22023',
         detail = format('%s = %s', name, value),
-        hint = 'It is 1 to 10000. For none use reset of alter_queue, to stop a queue pause_queue.';
+        hint =
+          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
+          'queue, use pause_queue.';
   end if;
   perform _check_duration('rate_interval', rate_interval);
   if rate_interval < interval '1 ms' then
     raise exception 'rate_interval is out of range'
       using errcode = '22023',
         detail = format('rate_interval = %s', rate_interval),
-        hint = 'It is 1 ms or more.';
+        hint = 'The minimum is 1 ms.';
   end if;
-  if policy not in ('standard', 'short', 'singleton', 'stately', 'exclusive') then
-    raise exception 'unknown policy'
-      using errcode = '22023',
-        detail = format('policy = "%s"', left(policy, 200)),
-        hint = 'It is standard, short, singleton, stately or exclusive.';
-  end if;
-  if dead_group not in ('skip', 'block') then
-    raise exception 'unknown dead_group'
-      using errcode = '22023',
-        detail = format('dead_group = "%s"', left(dead_group, 200)),
-        hint = 'It is skip or block.';
-  end if;
+  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
+  perform _check_choice('dead_group', dead_group, '{skip,block}');
 end
 $$;
 
 comment on function _check_limits is
-  'Refuses a nonsensical policy, limits and group settings (22023); null means not given. Private.';
+  'Validates the policy, limits and group settings of a queue. Private.';
 
--- _check_links: refuses what cannot say for whom a job is to wait; null means not given.
+-- _check_links: validates depends_on and on_dead. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -2157,27 +2167,21 @@ set search_path from current
 as $$
 begin
   if exists (select from unnest(depends_on) u (id) where u.id is null) then
-    raise exception 'depends_on must not hold nulls' using errcode = '22023';
+    raise exception 'depends_on must not contain nulls' using errcode = '22023';
   end if;
   if cardinality(depends_on) > 1000 then
     raise exception 'depends_on names too many jobs'
       using errcode = '22023',
-        detail = format('%s of them, at most 1000', cardinality(depends_on)),
+        detail = format('%s jobs, the limit is 1000', cardinality(depends_on)),
         hint = 'Make them children of one job, and depend on that.';
   end if;
-  if on_dead not in ('run', 'cancel', 'hold') then
-    raise exception 'unknown on_dead'
-      using errcode = '22023',
-        detail = format('on_dead = "%s"', left(on_dead, 200)),
-        hint = 'It is run, cancel or hold.';
-  end if;
+  perform _check_choice('on_dead', on_dead, '{run,cancel,hold}');
 end
 $$;
 
-comment on function _check_links is
-  'Refuses an impossible depends_on or on_dead (22023); null passes. Private.';
+comment on function _check_links is 'Validates depends_on and on_dead. Private.';
 
--- _check_node: refuses a node of a tree that is no job's description.
+-- _check_node: validates the structure of one node of a job tree.
 --
 -- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
@@ -2199,7 +2203,7 @@ begin
   if depth > max_depth then
     raise exception 'the tree is too deep'
       using errcode = '22023',
-        hint = format('It may have %s levels below its root: see max_depth.', max_depth);
+        hint = format('max_depth allows %s levels below the root.', max_depth);
   end if;
   select k into key
   from jsonb_object_keys(node) k
@@ -2213,19 +2217,20 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint = 'A job takes what enqueue takes, and children; only the root a parent_id.';
+        hint =
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.';
   end if;
 end
 $$;
 
-comment on function _check_node is 'Refuses what describes no job of a tree. Private.';
+comment on function _check_node is 'Validates the structure of one node of a job tree. Private.';
 
--- _check_options: refuses keys of an options object that nobody would read.
+-- _check_options: rejects unknown keys in an options object.
 --
 -- Locks:  none.
 -- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
--- Notes:  `options` is where functions grow without a second signature. No option exists yet, so
---         every key is unknown.
+-- Notes:  `options` lets a function gain arguments without changing its signature. No option is
+--         defined yet, so every key is unknown.
 create or replace function _check_options(options jsonb)
 returns void
 language plpgsql
@@ -2251,10 +2256,9 @@ begin
 end
 $$;
 
-comment on function _check_options is
-  'Refuses an options object with unknown keys (JQ005). Private.';
+comment on function _check_options is 'Rejects unknown keys in an options object. Private.';
 
--- _check_queue_name: refuses a name that no queue may have.
+-- _check_queue_name: rejects an invalid or reserved queue name.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -2278,16 +2282,15 @@ begin
     raise exception 'queue name is reserved'
       using errcode = '22023',
         detail = format('queue "%s"', queue),
-        hint = 'Names beginning with pgq. are kept for the system.';
+        hint = 'Choose a name that does not start with "pgq.".';
   end if;
 end
 $$;
 
-comment on function _check_queue_name is
-  'Refuses an invalid or reserved queue name (22023). Private.';
+comment on function _check_queue_name is 'Rejects an invalid or reserved queue name. Private.';
 
--- _check_run_options: refuses values that make no sense for how a job runs; null means not given.
--- The same for a queue's settings and for one job's.
+-- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
+-- accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -2313,19 +2316,17 @@ begin
   end if;
   perform _check_lease('visibility_timeout', visibility_timeout);
   perform _check_duration('expires_in', expires_in);
+  if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
+    return;
+  end if;
   perform _check_duration('retry_delay', retry_delay);
   perform _check_duration('retry_max_delay', retry_max_delay);
-  if retry_backoff not in ('fixed', 'linear', 'exponential') then
-    raise exception 'unknown retry_backoff'
-      using errcode = '22023',
-        detail = format('retry_backoff = "%s"', left(retry_backoff, 200)),
-        hint = 'It is fixed, linear or exponential.';
-  end if;
+  perform _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',
         detail = format('retry_factor = %s', retry_factor),
-        hint = 'It is 1 to 1000.';
+        hint = 'The range is 1 to 1000.';
   end if;
   if retry_jitter is not null
     and not coalesce(lower(retry_jitter) >= 0 and upper(retry_jitter) <= 10, false)
@@ -2333,58 +2334,50 @@ begin
     raise exception 'retry_jitter is out of range'
       using errcode = '22023',
         detail = format('retry_jitter = %s', retry_jitter),
-        hint = 'It is a range within [0,10], such as [0.8,1.2] or, for none, [1,1].';
+        hint = 'Use a range within [0,10], such as [0.8,1.2], or [1,1] for no jitter.';
   end if;
 end
 $$;
 
 comment on function _check_run_options is
-  'Refuses nonsensical attempts, durations and retry settings (22023); null means not given. '
-  'Private.';
+  'Validates the lease, expiry and retry options of a job or queue. Private.';
 
--- _check_settle_arrays: refuses arrays that do not describe one item per place.
+-- _check_settle_arrays: validates the arrays of a batch to settle.
 --
 -- Locks:  none.
--- Raises: 22023 for null arrays, null ids or tokens, several dimensions, unequal lengths, and
---         arrays that do not count from 1: the places of an item would not agree.
+-- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
+-- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
 create or replace function _check_settle_arrays(
   job_ids bigint[],
   tokens bigint[],
-  others text[] default '{}'
+  others text[] default '{}',
+  names text[] default '{an optional array,an optional array}'
 )
 returns void
 language plpgsql
 immutable
 set search_path from current
 as $$
-declare
-  expected constant text := format('[1:%s]', nullif(cardinality(job_ids), 0));
 begin
   if job_ids is null or tokens is null then
     raise exception 'job_ids and tokens must not be null' using errcode = '22023';
   end if;
-  if _array_bounds(job_ids) <> expected or _array_bounds(tokens) <> expected or expected <> any (others)
-  then
-    raise exception 'arrays must have one element per job, counted from 1'
-      using errcode = '22023',
-        detail = format('job_ids%s, tokens%s', array_dims(job_ids), array_dims(tokens)),
-        hint = 'A slice such as tokens[:] counts from 1.';
-  end if;
+  perform _check_arrays(
+    array['job_ids', 'tokens'] || names,
+    array[_array_bounds(job_ids), _array_bounds(tokens)] || others);
   if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
-    raise exception 'job_ids and tokens must not hold nulls' using errcode = '22023';
+    raise exception 'job_ids and tokens must not contain nulls' using errcode = '22023';
   end if;
 end
 $$;
 
-comment on function _check_settle_arrays is
-  'Refuses item arrays with nulls, of unequal length or not counted from 1 (22023); `others` are '
-  'the _array_bounds of further arrays, null for those not given. Private.';
+comment on function _check_settle_arrays is 'Validates the arrays of a batch to settle. Private.';
 
--- _is_valid_job: whether an item of a batch can become a job; _check_job words what is wrong with it.
+-- _is_valid_job: returns whether _check_job would accept these arguments.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Null for headers, priority, delay or run_at means not given. delay as in _check_duration.
+-- Notes:  Inlined, so that a batch is validated without a function call for each item.
 create or replace function _is_valid_job(
   payload jsonb,
   headers jsonb,
@@ -2408,7 +2401,33 @@ return coalesce(octet_length(payload::text) <= max_payload, false)
     or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
 
 comment on function _is_valid_job is
-  'Whether these can become a job of a queue with that max_payload. Private.';
+  'Returns whether _check_job would accept these arguments. Private.';
+
+-- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _policy_frees_key_on_claim(policy text)
+returns boolean
+language sql
+immutable
+return policy in ('short', 'stately');
+
+comment on function _policy_frees_key_on_claim is
+  'Returns whether a queue policy frees a key when its job is claimed. Private.';
+
+-- _policy_serializes: returns whether a queue policy runs one job per key at a time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _policy_serializes(policy text)
+returns boolean
+language sql
+immutable
+return policy in ('singleton', 'stately', 'exclusive');
+
+comment on function _policy_serializes is
+  'Returns whether a queue policy runs one job per key at a time. Private.';
 
 -- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
@@ -3071,18 +3090,18 @@ comment on function _sweep_history is
   'Removes history that expired before today (UTC), and returns the number of days removed. '
   'Private.';
 
--- _cron_next_in_zone: the first instant after another at which a cron expression is due in a time zone.
--- times: what _parse_cron answers.
+-- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
+-- null. times is the result of _parse_cron.
 --
 -- Locks:  none.
--- Raises: nothing; the time zone is known.
--- Notes:  Where clocks change, as Vixie's cron means it. What runs each hour goes by the clock: it
---         leaves out what the clock leaves out, and runs in both hours of the same name. All else
---         runs once for each of its times: in the hour that is left out, at the instant when that
---         is over; in the hour that comes twice, the first time. Within an hour, `*/10 2 * * *`
---         goes on the second time, too.
---         Of two instants with one time PostgreSQL answers the second, and for a time that there
---         is not, one as far after the change. No zone changes twice within a day.
+-- Raises: nothing; the caller has validated the time zone.
+-- Notes:  Daylight saving changes are handled as in Vixie cron. An expression that matches every
+--         hour follows the local clock: it omits a skipped hour and runs twice in a repeated one.
+--         Any other expression runs once for each matching time: at the end of a skipped hour, and
+--         in the first pass of a repeated hour. If its minute field starts with a star, as in `*/10
+--         2 * * *`, it also runs in the second pass.
+--         PostgreSQL resolves an ambiguous local time to the later instant, and moves a nonexistent
+--         one forward by the length of the gap. No zone changes twice in a day.
 create or replace function _cron_next_in_zone(times bigint[], timezone text, after timestamptz)
 returns timestamptz
 language plpgsql
@@ -3093,35 +3112,36 @@ declare
   hourly constant boolean := times[2] = 16777215;
   repeats constant boolean := times[7] = 1;
   wall timestamp := after at time zone timezone;
-  again constant timestamptz := wall at time zone timezone;
+  second_pass constant timestamptz := wall at time zone timezone;
   run timestamptz;
-  ahead interval;
+  shift interval;
 begin
   loop
     wall := _cron_next_local(times, wall);
     run := wall at time zone timezone;
-    ahead := run at time zone timezone - wall;
-    if ahead > interval '0' then
-      run := _utc_offset_change(timezone, run - ahead, run);
+    shift := run at time zone timezone - wall;
+    if shift > interval '0' then
+      run := _utc_offset_change(timezone, run - shift, run);
       if hourly then
         wall := run at time zone timezone - interval '1 minute';
         continue;
       end if;
     else
-      ahead := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
-      if ahead > interval '0'
-        and (run - ahead) at time zone timezone = wall
-        and (run - ahead > after or not repeats)
+      shift := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
+      if shift > interval '0'
+        and (run - shift) at time zone timezone = wall
+        and (run - shift > after or not repeats)
       then
-        run := run - ahead;
+        run := run - shift;
       end if;
     end if;
     exit when run > after or run is null;
   end loop;
 
-  if repeats and again > after then
-    -- It comes from the first of two hours: the second may have a time before what was found.
-    wall := _utc_offset_change(timezone, after, again) at time zone timezone - interval '1 minute';
+  if repeats and second_pass > after then
+    -- `after` is in the first pass of a repeated hour, so the second pass may match before `run`.
+    wall := _utc_offset_change(timezone, after, second_pass) at time zone timezone
+      - interval '1 minute';
     run := least(run, _cron_next_local(times, wall) at time zone timezone);
   end if;
   return run;
@@ -3129,18 +3149,16 @@ end
 $$;
 
 comment on function _cron_next_in_zone is
-  'First instant after another at which a parsed cron expression is due in a time zone; null: '
-  'never. Private.';
+  'Returns the next time at which a cron expression matches in a time zone, or null. Private.';
 
--- _cron_next_local: the first time after another at which a cron expression is due, on a clock that is
--- never changed. times: what _parse_cron answers.
+-- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
+-- is the result of _parse_cron.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Goes from month to month, not from minute to minute: the days of a month that are due
---         are one mask. 40 years are enough to find the rarest day, a 29th of February that is
---         some weekday; what has not come by then never will, as `0 0 30 2 *`: null.
---         34630287489 has a one in each seventh bit: it repeats a week.
+-- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
+--         February 29 on a given weekday, occurs within 40 years, so the search stops there.
+--         34630287489 has every seventh bit set: multiplying by it repeats the weekday mask.
 create or replace function _cron_next_local(times bigint[], after timestamp)
 returns timestamp
 language plpgsql
@@ -3181,7 +3199,7 @@ begin
         return make_timestamp(year, month, found_day, hour, minute, 0);
       end if;
     end if;
-    -- Any day from the first on is later than the one it began with.
+    -- In later months, every day is after the start.
     day := 0;
     year := year + month / 12;
     month := month % 12 + 1;
@@ -3191,13 +3209,12 @@ end
 $$;
 
 comment on function _cron_next_local is
-  'First time after another at which a parsed cron expression is due, without regard to time '
-  'zones; null: never. Private.';
+  'Returns the next local time at which a cron expression matches, or null. Private.';
 
--- _cron_value: the number that a word of a cron expression stands for: itself, or a name's place.
+-- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
 --
 -- Locks:  none.
--- Raises: nothing; null for a name that is none.
+-- Raises: nothing.
 create or replace function _cron_value(word text, names text[])
 returns integer
 language sql
@@ -3205,9 +3222,9 @@ immutable
 return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
 
 comment on function _cron_value is
-  'Number of a word: itself, or the place of a name from 0 on; null if there is none. Private.';
+  'Converts a number or name in a cron field to its value, or null if unknown. Private.';
 
--- _first_bit: the place of the lowest bit that is set in a mask, from `start` on; null: none is.
+-- _first_bit: returns the position of the lowest set bit at or after start, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -3221,22 +3238,18 @@ return case
 end;
 
 comment on function _first_bit is
-  'Place of the lowest set bit from `start` on; null if there is none. Private.';
+  'Returns the position of the lowest set bit at or after start, or null. Private.';
 
--- _parse_cron: reads a cron expression once, so that what follows need not look at text again.
+-- _parse_cron: parses a cron expression into five bit masks and two flags.
 --
 -- Locks:  none.
--- Raises: 22023; DETAIL has the field.
--- Notes:  Answers masks, in which bit 5 stands for 5, of minutes, hours, days, months and weekdays,
---         and two truths, 0 or 1. The sixth: for a day one of its two fields is enough. As in
---         Vixie's cron that is so if neither begins with a star: `0 0 13 * 5` is each 13th and each
---         Friday, and `0 0 */2 * 5` each Friday with an odd date. The seventh: it may run more
---         often than hourly (_cron_next_in_zone).
---         A step may follow a single number: 10/15 is 10-59/15. A range of weekdays may end with
---         Sunday, which is 0 and 7: fri-sun. A step longer than the field is refused: */90 would be
---         minute 0 of each hour, which nobody means by it.
---         A test of the whole term and then cuts: to let a regular expression find the parts took
---         70 us a term.
+-- Raises: 22023; DETAIL names the field.
+-- Notes:  Elements 1 to 5 are the masks of minutes, hours, days, months and weekdays.
+--         Element 6 is 1 if either day field may match. As in Vixie cron, that is the case if
+--         neither starts with a star: `0 0 13 * 5` is every 13th and every Friday, but `0 0 */2 *
+--         5` is every Friday with an odd date.
+--         Element 7 is 1 if the expression also runs in the second pass of a repeated hour; see
+--         _cron_next_in_zone. The hour mask 16777215 has all 24 bits set.
 create or replace function _parse_cron(cron text)
 returns bigint[]
 language plpgsql
@@ -3258,71 +3271,19 @@ declare
       else plain
     end,
     ' '), '');
-  lowest constant integer[] := array[0, 0, 1, 1, 0];
-  highest constant integer[] := array[59, 23, 31, 12, 7];
-  names text[];
-  masks bigint[] := array[]::bigint[];
-  mask bigint;
-  term text;
-  span text;
-  step integer;
-  first integer;
-  last integer;
+  masks bigint[];
 begin
   if cardinality(fields) <> 5 then
     raise exception 'cron expression is not valid'
       using errcode = '22023',
         detail = format('"%s" has %s fields', left(cron, 200), cardinality(fields)),
-        hint = 'It has five: minute, hour, day of month, month, day of week; or it is @hourly, '
-          '@daily, @midnight, @weekly, @monthly, @yearly or @annually. For seconds use every.';
+        hint =
+          'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
+          '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
+          'every.';
   end if;
-  for place in 1..5 loop
-    mask := 0;
-    names := case place
-      when 4 then '{-,jan,feb,mar,apr,may,jun,jul,aug,sep,oct,nov,dec}'::text[]
-      when 5 then '{sun,mon,tue,wed,thu,fri,sat}' end;
-    foreach term in array string_to_array(fields[place], ',') loop
-      span := split_part(term, '/', 1);
-      step := null;
-      first := null;
-      if term ~ '^([*]|([0-9]{1,2}|[a-z]{3})(-([0-9]{1,2}|[a-z]{3}))?)(/[0-9]{1,2})?$' then
-        step := nullif(split_part(term, '/', 2), '')::integer;
-        first := case when span = '*' then lowest[place]
-          else _cron_value(split_part(span, '-', 1), names) end;
-        last := case
-          when span like '%-%' then _cron_value(split_part(span, '-', 2), names)
-          when span = '*' or step is not null then highest[place]
-          else first
-        end;
-      end if;
-      if place = 5 and last = 0 and first > 0 then
-        last := 7;
-      end if;
-      if not coalesce(
-        first >= lowest[place]
-        and last between first and highest[place]
-        and coalesce(step, 1) between 1 and highest[place] - lowest[place] + 1,
-        false)
-      then
-        raise exception 'cron expression is not valid'
-          using errcode = '22023',
-            detail = format('%s "%s"',
-              (array['minute', 'hour', 'day of month', 'month', 'day of week'])[place],
-              left(term, 200)),
-            hint = format(
-              'It is %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2); '
-                'L, W, # and ? are not known.',
-              lowest[place], highest[place], ' or a name such as ' || names[2]);
-      end if;
-      if step is null then
-        mask := mask | (2::bigint << last) - (1::bigint << first);
-      else
-        for value in first..last by step loop
-          mask := mask | (1::bigint << value);
-        end loop;
-      end if;
-    end loop;
-    masks := masks || case when place = 5 then (mask | (mask >> 7)) & 127 else mask end;
+  for i in 1..5 loop
+    masks[i] := _parse_cron_field(fields[i], i);
   end loop;
   return masks
     || (fields[3] not like '*%' and fields[5] not like '*%')::integer::bigint
@@ -3331,12 +3292,84 @@ end
 $$;
 
 comment on function _parse_cron is
-  'Reads a cron expression: masks of minutes, hours, days, months, weekdays; whether one of the '
-  'two day fields is enough; whether it may run more often than hourly. 22023 if it is none. '
-  'Private.';
+  'Parses a cron expression into five bit masks and two flags. Private.';
 
--- _utc_offset_change: the instant, after `since` and not after `until`, at which a time zone changes its
--- offset. There must be one.
+-- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
+--
+-- Locks:  none.
+-- Raises: 22023; DETAIL names the field.
+-- Notes:  A step may follow a single number: 10/15 means 10-59/15. A step longer than the field is
+--         rejected, because */90 would silently mean hourly. Sunday is both 0 and 7, so fri-sun is
+--         a valid range. Terms are split with split_part because capture groups are much slower.
+create or replace function _parse_cron_field(field text, field_number integer)
+returns bigint
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  lowest constant integer := (array[0, 0, 1, 1, 0])[field_number];
+  highest constant integer := (array[59, 23, 31, 12, 7])[field_number];
+  names constant text[] := case field_number
+    when 4 then '{-,jan,feb,mar,apr,may,jun,jul,aug,sep,oct,nov,dec}'::text[]
+    when 5 then '{sun,mon,tue,wed,thu,fri,sat}' end;
+  mask bigint := 0::bigint;
+  term text;
+  span text;
+  step integer;
+  first integer;
+  last integer;
+begin
+  foreach term in array string_to_array(field, ',') loop
+    span := split_part(term, '/', 1);
+    step := null;
+    first := null;
+    if term ~ '^([*]|([0-9]{1,2}|[a-z]{3})(-([0-9]{1,2}|[a-z]{3}))?)(/[0-9]{1,2})?$' then
+      step := nullif(split_part(term, '/', 2), '')::integer;
+      first := case when span = '*' then lowest
+        else _cron_value(split_part(span, '-', 1), names) end;
+      last := case
+        when span like '%-%' then _cron_value(split_part(span, '-', 2), names)
+        when span = '*' or step is not null then highest
+        else first
+      end;
+    end if;
+    if field_number = 5 and last = 0 and first > 0 then
+      last := 7;
+    end if;
+    if not coalesce(
+      first >= lowest
+      and last between first and highest
+      and coalesce(step, 1) between 1 and highest - lowest + 1,
+      false)
+    then
+      raise exception 'cron expression is not valid'
+        using errcode = '22023',
+          detail = format('%s "%s"',
+            (array['minute', 'hour', 'day of month', 'month', 'day of week'])[field_number],
+            left(term, 200)),
+          hint = format(
+            'Use %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2); '
+              'L, W, # and ? are not supported.',
+            lowest, highest, ' or a name such as ' || names[2]);
+    end if;
+    if step is null then
+      mask := mask | (2::bigint << last) - (1::bigint << first);
+    else
+      for value in first..last by step loop
+        mask := mask | (1::bigint << value);
+      end loop;
+    end if;
+  end loop;
+  return case when field_number = 5 then (mask | (mask >> 7)) & 127 else mask end;
+end
+$$;
+
+comment on function _parse_cron_field is
+  'Returns the values of one cron field as a bit mask. Private.';
+
+-- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
+-- change in (since, until].
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -3363,7 +3396,7 @@ end
 $$;
 
 comment on function _utc_offset_change is
-  'Instant in a span at which a time zone changes its offset. Private.';
+  'Returns the time at which a time zone changes its UTC offset. Private.';
 
 -- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
 --
@@ -3919,13 +3952,13 @@ $$;
 comment on function _unpark_group_jobs is
   'Unparks the next jobs of the groups named in items and returns their number. Private.';
 
--- _assign_key: enters the job that holds a dedup key, and its window, which begins at `since`.
+-- _assign_key: records the job that holds a dedup key, and opens its window at `since`.
 --
 -- Locks:  the key's row.
 -- Raises: nothing.
--- Notes:  A window that is open stays as it is: it began with the job that this one replaces. The
---         row of a key with windows is found from the end, as in _reserve_key; for others that would
---         only cost 20 us.
+-- Notes:  An open window is kept, because it began with the job that this one replaces.
+--         A key with windows is found by a backward scan, as in _reserve_key. For other keys a
+--         plain lookup is faster.
 create or replace function _assign_key(
   queue_id bigint,
   key text,
@@ -3968,23 +4001,23 @@ begin
 end
 $$;
 
-comment on function _assign_key is 'Enters the holder of a dedup key and its window. Private.';
+comment on function _assign_key is
+  'Records the job that holds a dedup key, and opens its window at `since`. Private.';
 
--- _assign_keys: _assign_key for the jobs of a batch that were just inserted without theirs. Answers for
--- the whole batch, as enqueue_many.
+-- _assign_keys: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.
 --
--- job_ids: the new ones, ascending. places: which items of the batch they are. keys and holders: of
--- all items; a null holder: none had the key before. Without keys all are new.
---
--- Locks:  the rows of the jobs and the keys, which are the caller's.
+-- Locks:  the rows of the jobs and keys, which the caller already holds.
 -- Raises: nothing.
--- Notes:  width_bucket finds a row's element in a sorted array.
+-- Notes:  job_ids lists the new jobs in ascending order, and indexes their positions in the batch.
+--         keys and holders have one element for every item; a null holder means that the key was
+--         free. If keys is null, every item is new.
+--         width_bucket does a binary search in a sorted array.
 create or replace function _assign_keys(
   queue_id bigint,
   job_ids bigint[],
   keys text[],
   holders bigint[],
-  places bigint[]
+  indexes bigint[]
 )
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
@@ -3997,8 +4030,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  new_keys constant text[] := _array_select(keys, places);
-  rows tid[];
+  new_keys constant text[] := _array_select(keys, indexes);
+  ctids tid[];
   ids bigint[];
 begin
   if keys is null then
@@ -4010,7 +4043,7 @@ begin
   set dedup_key = new_keys[width_bucket(j.id, job_ids)]
   where j.id = any (job_ids) and new_keys[width_bucket(j.id, job_ids)] is not null;
   select array_agg(k.ctid order by k.ctid), array_agg(u.job_id order by k.ctid)
-  into rows, ids
+  into ctids, ids
   from unnest(job_ids, new_keys) u (job_id, key)
   cross join lateral (
     select d.ctid from dedup d
@@ -4018,8 +4051,8 @@ begin
     offset 0
   ) k;
   update dedup d
-  set job_id = ids[width_bucket(d.ctid, rows)]
-  where d.ctid = any (rows);
+  set job_id = ids[width_bucket(d.ctid, ctids)]
+  where d.ctid = any (ctids);
 
   return query
   select u.ordinal,
@@ -4027,41 +4060,39 @@ begin
       u.holder, n.job_id, first_value(n.job_id) over (partition by u.key order by u.ordinal)),
     case when n.job_id is null then 'existing' else 'inserted' end
   from unnest(holders, keys) with ordinality u (holder, key, ordinal)
-  left join unnest(job_ids, places) n (job_id, place) on n.place = u.ordinal
+  left join unnest(job_ids, indexes) n (job_id, ordinal) on n.ordinal = u.ordinal
   order by u.ordinal;
 end
 $$;
 
 comment on function _assign_keys is
-  'Enters the new jobs of a batch as the holders of their dedup keys; answers for all its items. '
-  'Private.';
+  'Assigns dedup keys to newly inserted jobs and returns the result of enqueue_many. Private.';
 
--- _debounce_run_at: when a job runs that each call puts off: once it has been quiet for so long, or at
--- the deadline.
+-- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  place is the run time that it had, null if it is new or changes its lane. Once the
---         deadline has passed it keeps that, if it was due: calls that go on do not move it to the
---         end of a backlog again and again.
+-- Notes:  old_run_at is null if the job is new or changes lanes. After the deadline a due job keeps
+--         old_run_at, so that further calls do not keep moving it to the end of a backlog.
 create or replace function _debounce_run_at(
   clock timestamptz,
   quiet interval,
   deadline timestamptz,
-  place timestamptz
+  old_run_at timestamptz
 )
 returns timestamptz
 language sql
 immutable
 return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
-  else least(clock, place) end;
+  else least(clock, old_run_at) end;
 
-comment on function _debounce_run_at is 'Run time of a debounced job. Private.';
+comment on function _debounce_run_at is
+  'Returns the end of the quiet period or the deadline, whichever is earlier. Private.';
 
--- _delete_for_replace: takes a job that does not run and has no children out of its queue, to be put back
--- with other contents.
+-- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
+-- job is running, has children or no longer exists.
 --
--- Locks:  the job's row: a claim that is just taking it is waited for.
+-- Locks:  the job's row; waits for a concurrent claim.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -4074,34 +4105,33 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  withdrawn job;
+  deleted job;
 begin
   delete from job j
   where j.id = _delete_for_replace.job_id and j.lease_until is null
-  returning j.* into withdrawn;
-  if withdrawn.linked
+  returning j.* into deleted;
+  if deleted.linked
     and exists (select from link l where l.job_id = _delete_for_replace.job_id and l.child)
   then
-    -- Only now is it certain that no child is just being added.
-    insert into job overriding system value values (withdrawn.*);
+    -- Put the job back. The check needed the row lock, which excludes concurrent new children.
+    insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  return withdrawn;
+  return deleted;
 end
 $$;
 
 comment on function _delete_for_replace is
-  'Removes a job that does not run and answers its row, nulls if it runs, has children or is '
-  'gone. Private.';
+  'Deletes and returns a job that is about to be replaced. Private.';
 
--- _release_keys: lets go of the dedup keys that jobs held which have been removed; null for none.
+-- _release_keys: deletes the dedup keys of deleted jobs.
 --
--- Locks:  rows of dedup, skipping those that a producer holds: it is passing the key on to a
---         successor, or has found its window open.
+-- Locks:  rows of dedup. Skips a row that a producer has locked: that producer is transferring the
+--         key or has found its window open.
 -- Raises: nothing.
--- Notes:  A window that is open outlives a job that is done or dead. Where the job was taken away
---         before that (undone), its window goes with it.
-create or replace function _release_keys(ends loose_end[], undone boolean)
+-- Notes:  An open window outlives a job that is done or dead, but not one that was cancelled or
+--         purged (undone).
+create or replace function _release_keys(items loose_end[], undone boolean)
 returns void
 language plpgsql
 volatile
@@ -4117,7 +4147,7 @@ begin
   delete from dedup d
   where d.ctid = any (array(
     select x.ctid
-    from unnest(ends) e
+    from unnest(items) e
     cross join lateral (
       select k.ctid from dedup k
       where k.queue_id = e.queue_id
@@ -4130,20 +4160,21 @@ begin
 end
 $$;
 
-comment on function _release_keys is 'Removes the dedup keys of removed jobs. Private.';
+comment on function _release_keys is 'Deletes the dedup keys of deleted jobs. Private.';
 
--- _reserve_key: makes a job about to be inserted the holder of a dedup key, or says who holds it.
+-- _reserve_key: reserves a dedup key and returns null, or returns the job that holds the key.
 --
--- Locks:  the key: another transaction that has taken it is waited for. With to_replace the key's
---         row also if a job holds it, before that job: so no two producers replace it at once, and
---         a batch can take all its keys, in order, before it locks a job.
--- Raises: 40001 above READ COMMITTED, if the key was taken since the snapshot.
--- Notes:  Answers null if the key is the caller's now: insert the job and call _assign_key. A holder
---         that is gone does not count, unless its window is open: its row is taken over.
---         Who opens a window (windowed) looks before it inserts: most such calls find one open, and
---         that needs no waiting and no look at the dead entries of the key. Others insert at once,
---         and so wait for whoever is just ending the job. Two bounds and `order by` make it a scan
---         from the end, where the newest version is.
+-- Locks:  the key; waits for another transaction that has reserved it. With to_replace, also locks
+--         the row of a held key, before any job. This serializes replacements, and lets a batch
+--         lock all its keys in order first.
+-- Raises: 40001 above READ COMMITTED if the key was reserved after the snapshot.
+-- Notes:  After reserving, the caller inserts the job and calls _assign_key. The row of a deleted
+--         job is reused unless its window is open.
+--         A windowed call reads before it inserts: it usually finds an open window, and so avoids
+--         waiting and visiting dead index entries. Other calls insert first, which waits for a
+--         transaction that is finishing the holder.
+--         The two bounds with `order by` force a backward scan, which finds the newest row version
+--         first.
 create or replace function _reserve_key(
   queue_id bigint,
   key text,
@@ -4160,11 +4191,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  looks boolean := windowed;
-  seen record;
+  reads_first boolean := windowed;
+  existing record;
 begin
   loop
-    if not looks then
+    if not reads_first then
       insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
       on conflict do nothing;
       if found then
@@ -4172,7 +4203,7 @@ begin
       end if;
     end if;
     if to_replace then
-      select d.ctid, d.job_id, d.until into seen
+      select d.ctid, d.job_id, d.until into existing
       from dedup d
       where d.queue_id = _reserve_key.queue_id
         and d.key >= _reserve_key.key collate "C"
@@ -4180,7 +4211,7 @@ begin
       order by d.key desc limit 1
       for update;
     else
-      select d.ctid, d.job_id, d.until into seen
+      select d.ctid, d.job_id, d.until into existing
       from dedup d
       where d.queue_id = _reserve_key.queue_id
         and d.key >= _reserve_key.key collate "C"
@@ -4188,37 +4219,37 @@ begin
       -- test point: dedup key order
       order by d.key desc limit 1;
     end if;
-    if found and (seen.until is not null or not looks) then
-      if coalesce(seen.until > _now(), exists (select from job j where j.id = seen.job_id)) then
-        return seen.job_id;
+    if found and (existing.until is not null or not reads_first) then
+      if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
+      then
+        return existing.job_id;
       end if;
-      update dedup d set job_id = 0 where d.ctid = seen.ctid and d.job_id = seen.job_id;
+      update dedup d set job_id = 0 where d.ctid = existing.ctid and d.job_id = existing.job_id;
       if found then
         return null;
       end if;
     end if;
-    looks := false;
+    reads_first := false;
   end loop;
 end
 $$;
 
 comment on function _reserve_key is
-  'Takes a dedup key of a queue: null if the caller has it now, else the job that holds it. '
-  'Private.';
+  'Reserves a dedup key and returns null, or returns the job that holds the key. Private.';
 
--- _reserve_keys: _reserve_key for the items of a batch. Answers each item with a row, in the order in
--- which they are to be dealt with: by the jobs that hold their keys. is_new: nobody holds the key,
--- nor has an item before this one the same.
+-- _reserve_keys: reserves the dedup keys of a batch and returns the holder of each item's key.
 --
--- Locks:  as _reserve_key, all keys in their order.
+-- Locks:  as _reserve_key, in key order.
 -- Raises: as _reserve_key.
+-- Notes:  Rows are sorted by holder, the order in which the caller must lock jobs. is_new is true
+--         if the key was free and no earlier item has it.
 create or replace function _reserve_keys(
   queue_id bigint,
   keys text[],
   replacing boolean,
   windowed boolean
 )
-returns table (place bigint, holder bigint, is_new boolean)
+returns table (item bigint, holder bigint, is_new boolean)
 language plpgsql
 volatile
 set search_path from current
@@ -4242,15 +4273,15 @@ end
 $$;
 
 comment on function _reserve_keys is
-  'Takes the dedup keys of a batch; answers who holds them, item by item. Private.';
+  'Reserves the dedup keys of a batch and returns the holder of each item''s key. Private.';
 
--- _resolve_dedup: asks for a job's dedup key: answers the row of the job that this one replaces, or only
--- the id of one that keeps the key, or nulls.
+-- _resolve_dedup: decides whether a job with a dedup key is new, a replacement or a duplicate.
+-- Returns nulls, the deleted row of the job to replace, or only the holder's id, respectively.
 --
 -- Locks:  as _reserve_key, _delete_for_replace and _transfer_key.
--- Raises: 40001 above READ COMMITTED, if the key was taken since the snapshot.
--- Notes:  With the policies short and stately a key is free again once its job has begun. What has
---         begun within an open window keeps it, whatever the policy and the mode.
+-- Raises: as _reserve_key.
+-- Notes:  Under the policies short and stately, a key becomes free when its job is first claimed.
+--         While a window is open, a claimed job keeps the key under every policy and mode.
 create or replace function _resolve_dedup(
   target queue,
   dedup_key text,
@@ -4263,15 +4294,15 @@ volatile
 set search_path from current
 as $$
 declare
-  passes boolean := target.policy in ('short', 'stately');
-  passed boolean;
+  frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
+  transferred boolean;
   holder bigint;
   other job;
 begin
   loop
-    holder := _reserve_key(target.id, dedup_key, replaces or passes, windowed);
+    holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (passes and _was_claimed(holder)) then
+    if not (frees_on_claim and _was_claimed(holder)) then
       if not replaces then
         other.id := holder;
         return other;
@@ -4281,11 +4312,11 @@ begin
         return other;
       end if;
     end if;
-    passed := _transfer_key(target.id, dedup_key, holder);
-    exit when passed;
-    if passed is null then
+    transferred := _transfer_key(target.id, dedup_key, holder);
+    exit when transferred;
+    if transferred is null then
       replaces := false;
-      passes := false;
+      frees_on_claim := false;
     end if;
   end loop;
   return null;
@@ -4293,18 +4324,17 @@ end
 $$;
 
 comment on function _resolve_dedup is
-  'The row of the job that a new one replaces, or the id alone of one that keeps the dedup key. '
-  'Private.';
+  'Decides whether a job with a dedup key is new, a replacement or a duplicate. Private.';
 
--- _sweep_keys: removes dedup keys whose window has ended and that nobody has used since, at most n.
+-- _sweep_keys: deletes up to n dedup keys whose window has ended, and returns the count.
 --
--- Locks:  the rows, skipping those that a producer is just taking over.
+-- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  Starts where the last one stopped, and so does not meet what that has removed, however
---         long a snapshot is held: a queue's windows have marks like a lane, under minus its id.
---         Nothing comes up behind a mark: a job that was committed after its window had ended takes
---         the key along when it ends (_release_keys). `whole` starts from the bottom all the same, for
---         a clock that was set back.
+-- Notes:  Resumes at a watermark, stored in mark under the negated queue id, so that it does not
+--         rescan dead index entries while an old snapshot is held.
+--         No key is left behind the watermark: if a job commits after its window has ended,
+--         _release_keys deletes the key with the job. `whole` ignores the watermark, in case the
+--         clock was set back.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -4317,12 +4347,12 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  place constant bigint := -queue_id;
+  watermark_id constant bigint := -queue_id;
   start timestamptz;
   rest timestamptz;
   removed bigint;
 begin
-  select k.head into start from mark k where k.lane_id = place order by k.seq desc limit 1;
+  select k.head into start from _watermark(watermark_id) k;
   if whole or start is null or start > clock then
     start := '-infinity';
   end if;
@@ -4342,12 +4372,12 @@ begin
     order by x.sweep_at
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (place, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
     delete from mark k
     where k.ctid = any (array(
       select m.ctid
       from mark m
-      where m.lane_id = place and m.made_at < clock - interval '10 seconds'
+      where m.lane_id = watermark_id and m.made_at < clock - interval '10 seconds'
       order by m.seq
       limit 1000
       for update skip locked
@@ -4358,15 +4388,15 @@ end
 $$;
 
 comment on function _sweep_keys is
-  'Removes dedup keys of a queue whose window has ended; answers how many. Private.';
+  'Deletes up to n dedup keys whose window has ended, and returns the count. Private.';
 
--- _transfer_key: takes a dedup key away from a job that runs, for its successor.
+-- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
+-- if the job or key no longer exists, and null if the key's window is open.
 --
--- Locks:  the key's row, until the transaction ends: another producer with this key waits; the job
---         that runs does not (_release_keys skips it).
+-- Locks:  the key's row. Other producers of the key wait; the running job does not, because
+--         _release_keys skips the row.
 -- Raises: nothing.
--- Notes:  While a window is open there is one job in it, which cannot be replaced once it runs:
---         then the key stays where it is, and the answer is null.
+-- Notes:  A window admits one job, so the key stays with that job once it runs.
 create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
 returns boolean
 language plpgsql
@@ -4392,16 +4422,17 @@ begin
   end if;
   update dedup d
   set job_id = 0
-  where d.queue_id = _transfer_key.queue_id and d.key = _transfer_key.key collate "C" and d.job_id = holder;
+  where d.queue_id = _transfer_key.queue_id
+    and d.key = _transfer_key.key collate "C"
+    and d.job_id = holder;
   return found;
 end
 $$;
 
 comment on function _transfer_key is
-  'Takes a dedup key from a running job; false if the job or its key has gone meanwhile, null if '
-  'its window is open. Private.';
+  'Takes a dedup key from a running job and reserves it for a new job. Private.';
 
--- _was_claimed: whether a job has ever been claimed.
+-- _was_claimed: returns whether a job has ever been claimed.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -4418,7 +4449,7 @@ begin
 end
 $$;
 
-comment on function _was_claimed is 'Whether a job has ever been claimed. Private.';
+comment on function _was_claimed is 'Returns whether a job has ever been claimed. Private.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -5595,16 +5626,14 @@ $$;
 
 comment on function _retry_unparks is 'Retries up to n unparks recorded in passed_over. Private.';
 
--- _apply_policy: what the policy of a queue makes of a job's keys. Without a dedup_key all its jobs have
--- one together, the empty one, which no caller can give.
+-- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
 --
 -- Locks:  none.
--- Raises: 22023 for a group_key, or with singleton for a dedup_mode or dedup_for: the policy
---         decides.
--- Notes:  The policies are pg-boss's, made of what is there already. Jobs of one group run one at a
---         time (singleton, stately, exclusive), also when they are retried or redriven: whoever
---         finds another running waits. A dedup key lets one job in (exclusive), or one that has not
---         begun, if it passes on when its holder begins (short, stately; see enqueue).
+-- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
+-- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
+--         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
+--         deduplicates against live jobs, short and stately against jobs not yet claimed.
+--         Jobs without a dedup_key share the empty key, which callers cannot pass.
 create or replace function _apply_policy(
   target queue,
   dedup_mode text,
@@ -5618,21 +5647,21 @@ set search_path from current
 as $$
 begin
   if group_key is not null then
-    raise exception 'the policy of the queue makes its groups'
+    raise exception 'group_key is not allowed with queue policy "%"', target.policy
       using errcode = '22023',
-        detail = format('queue "%s", policy %s', target.name, target.policy),
-        hint = 'Give a dedup_key instead: jobs with the same one belong together.';
+        detail = format('queue "%s"', target.name),
+        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
   end if;
   dedup_key := coalesce(dedup_key, '');
-  if target.policy <> 'short' then
+  if _policy_serializes(target.policy) then
     group_key := dedup_key;
   end if;
   if target.policy = 'singleton' then
     if num_nonnulls(dedup_mode, dedup_for) > 0 then
-      raise exception 'the policy of the queue lets all jobs in'
+      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
         using errcode = '22023',
-          detail = format('queue "%s", policy singleton', target.name),
-          hint = 'Leave out dedup_mode and dedup_for, or use policy stately.';
+          detail = format('queue "%s"', target.name),
+          hint = 'Omit them, or use the policy stately.';
     end if;
     dedup_key := null;
   end if;
@@ -5640,13 +5669,220 @@ end
 $$;
 
 comment on function _apply_policy is
-  'Dedup and group key of a job, as the policy of its queue makes them (22023). Private.';
+  'Derives the dedup key and group key of a job from its queue''s policy. Private.';
 
--- _tree_nodes: the nodes of a tree that is given as JSON, each after its parent, and how errors
--- name it.
+-- _enqueue_job: inserts, replaces or deduplicates one job. The caller has validated the arguments
+-- and applied the queue's policy.
+--
+-- Locks:  as _register_producer, _resolve_dedup and _link_new_jobs.
+-- Raises: as _resolve_dedup and _link_new_jobs.
+-- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
+--         it has expired or gets a run time or another priority. If that position is in the past,
+--         expires_in counts from now.
+--         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
+--         window; see table dedup.
+create or replace function _enqueue_job(
+  target queue,
+  payload jsonb,
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for constant interval := case when dedup_mode = 'debounce' then null else dedup_for end;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if dedup_key is not null then
+    replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
+      windowed => window_for is not null);
+    if replaced.id is not null and replaced.lane_id is null then
+      job_id := replaced.id;
+      outcome := 'existing';
+      return;
+    elsif replaced.id is not null then
+      outcome := 'replaced';
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, priority);
+  clock := _register_producer(lane);
+  if priority <> 0 or group_key is not null then
+    perform _add_lane(lane, ordered => group_key is not null);
+  end if;
+  -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+  -- that is not behind the watermark.
+  waited := coalesce(replaced.turn > _turn_queued(), false);
+  suspended := coalesce(replaced.run_at = 'infinity', false) and not waited;
+  since := case
+    when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
+  end;
+  run_at := case
+    when delay is not null then clock + _fixed_interval(delay)
+    when dedup_mode = 'debounce' then _debounce_run_at(
+      clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
+    when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
+      then coalesce(replaced.resume_at, replaced.run_at)
+    else greatest(clock, run_at)
+  end;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and group_key is not null then run_at end,
+    since, target.version,
+    case when group_key is null then null when waited then _turn_unparked() else _turn_queued() end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in),
+    _fixed_interval(expires_in), target.keep_done, dedup_key, group_key, max_attempts,
+    _fixed_interval(visibility_timeout), retry_backoff, retry_factor, _fixed_interval(retry_delay),
+    _fixed_interval(retry_max_delay), retry_jitter, headers, payload
+  )
+  returning id into job_id;
+  if dedup_key is not null then
+    perform _assign_key(target.id, dedup_key, job_id, since, window_for);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
+    perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if run_at < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+comment on function _enqueue_job is 'Inserts, replaces or deduplicates one job. Private.';
+
+-- _insert_jobs: inserts a nonempty batch of jobs in one statement and returns their ids.
+--
+-- Locks:  as _register_producer, for each priority.
+-- Raises: as _check_jobs.
+-- Notes:  Ids are assigned in input order, which is the run order for equal run times and
+--         priorities. The insert skips invalid items; _check_jobs then raises the error for the
+--         first one, which rolls back the rest.
+create or replace function _insert_jobs(
+  target queue,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  group_keys text[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane bigint;
+  clock timestamptz;
+  ids bigint[];
+  first_due timestamptz;
+begin
+  for lane in
+    select distinct _lane_id(target.id, coalesce(p, 0))
+    from unnest(coalesce(priorities, '{0}')) p
+    order by 1
+  loop
+    clock := _register_producer(lane);
+    if lane <> _lane_id(target.id) or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, headers, payload
+    )
+    select _lane_id(target.id, coalesce(x.priority, 0)), x.due, clock, target.version,
+      case when x.group_key is not null then _turn_queued() end,
+      x.due + coalesce(_fixed_interval(expires_in), target.expires_in), _fixed_interval(expires_in),
+      target.keep_done, x.group_key, max_attempts, _fixed_interval(visibility_timeout),
+      retry_backoff, retry_factor, _fixed_interval(retry_delay), _fixed_interval(retry_max_delay),
+      retry_jitter, x.headers, x.payload
+    from (
+      select u.payload, u.headers, u.priority, u.group_key,
+        case when u.delay is null then greatest(clock, u.run_at)
+          else clock + _fixed_interval(u.delay) end as due
+      from unnest(payloads, headers, priorities, group_keys, delays, run_ats)
+        with ordinality u (payload, headers, priority, group_key, delay, run_at, ordinal)
+      where _is_valid_job(
+        u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+      order by u.ordinal
+    ) x
+    returning id, run_at
+  )
+  select array_agg(i.id order by i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if first_due < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _insert_jobs is
+  'Inserts a nonempty batch of jobs in one statement and returns their ids. Private.';
+
+-- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
+-- error messages.
 --
 -- Locks:  none.
--- Raises: 22023 for a tree that is too deep or too large.
+-- Raises: 22023 if the tree has more than max_jobs nodes.
+-- Notes:  Descends one level past max_depth, so that _check_node can reject that level.
 create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
 returns table (depth integer, place text, node jsonb)
 language plpgsql
@@ -5674,36 +5910,25 @@ begin
   if size > max_jobs then
     raise exception 'the tree has too many jobs'
       using errcode = '22023',
-        detail = format('more than %s', max_jobs),
+        detail = format('max_jobs = %s', max_jobs),
         hint = 'Raise max_jobs, or add further children with enqueue_many and parent_id.';
   end if;
 end
 $$;
 
-comment on function _tree_nodes is 'The nodes of a tree given as JSON. Private.';
+comment on function _tree_nodes is 'Returns the nodes of a JSON job tree, parents first. Private.';
 
--- enqueue: puts one job into a queue, in the caller's transaction: if that rolls back, there is no
--- job.
+-- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _register_producer; no row, and nothing another producer waits for, except with a dedup_key:
---         that key (_reserve_key), and with `replace` the row of the job that holds it.
--- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload or
---         headers too large; 22023 null, negative or out-of-range arguments.
--- Notes:  delay wins over run_at; a run_at in the past becomes now. expires_in counts from the run
---         time, or from now if a replaced job's is past. With `replace`, a job that does not run
---         keeps its id, its suspension, and its place, unless it has expired or a run time or
---         another priority is given; all else is new. One that runs is left alone, and the new job
---         has the key then. `debounce` is a `replace` that sets the run time (_debounce_run_at); other
---         modes with dedup_for open a window, see table dedup. Null for an option means the queue's
---         default. The size is that of the JSON text: a few stored bytes such as 1e131071 print as
---         131,072. PL/pgSQL prepares each expression anew in each transaction, 1.5 us apiece, and
---         each statement costs several. So the usual call, a payload and no options in a
---         transaction that is still in its first 100 ms slot, is one statement: it finds the queue,
---         locks the slot as _register_producer does, reads the clock under the locks, checks that the slot
---         has not ended, inserts, and tests for idle consumers. Whatever it cannot do is left to
---         the second part, which does all other calls, and the first one of a session. One
---         statement took 40 us of processor time where separate ones took 53; a bare INSERT of the
---         row takes 20.
+-- Locks:  as _enqueue_job.
+-- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
+--         or headers too large; 22023 invalid argument.
+-- Notes:  PL/pgSQL initializes each expression again in every transaction, so the common call has a
+--         fast path of one statement. It finds the queue, takes the locks of _register_producer,
+--         reads the clock under them, inserts the job and checks for idle consumers.
+--         The fast path inserts nothing in a session's first call, or if the 100 ms time bucket in
+--         which the transaction began has ended. The general path handles those calls, calls with
+--         options, and errors.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -5739,7 +5964,9 @@ as $$
 #variable_conflict use_variable
 declare
   lane bigint;
-  nobody_waits boolean;
+  no_idle_consumer boolean;
+  target queue;
+  result record;
 begin
   if priority = 0
     and options = '{}'
@@ -5750,7 +5977,7 @@ begin
     insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
     select s.lane_id, s.clock, s.clock, s.version, s.clock + s.expires_in, s.keep_done, payload
     from (
-      select (q.id << 16) + 32768 as lane_id, q.version, q.expires_in, q.keep_done,
+      select _lane_id(q.id) as lane_id, q.version, q.expires_in, q.keep_done,
         _now() as clock
       from queue q
       where q.name = enqueue.queue collate "C"
@@ -5759,143 +5986,71 @@ begin
         and current_setting(_setting_name('timeline'), true) <> ''
         and octet_length(payload::text) <= q.max_payload
         -- test point: enqueue lock
-        and pg_try_advisory_xact_lock_shared(_lane_lock_key((q.id << 16) + 32768))
+        and pg_try_advisory_xact_lock_shared(_lane_lock_key(_lane_id(q.id)))
         and pg_try_advisory_xact_lock_shared(
-          _bucket_lock_key((q.id << 16) + 32768, current_timestamp))
+          _bucket_lock_key(_lane_id(q.id), current_timestamp))
       offset 0
     ) s
     -- test point: enqueue bucket check
     where _time_bucket(s.clock) = _time_bucket(current_timestamp)
-    returning id, 'inserted', lane_id, _no_idle_consumer(lane_id >> 16)
-    into job_id, outcome, lane, nobody_waits;
-    if nobody_waits then
+    returning id, 'inserted', lane_id, _no_idle_consumer(_queue_of(lane_id))
+    into job_id, outcome, lane, no_idle_consumer;
+    if no_idle_consumer then
       return;
     end if;
     if lane is not null then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return;
     end if;
   end if;
 
-  declare
-    target constant queue := _find_queue(queue);
-    window_for constant interval := case when dedup_mode = 'debounce' then null else dedup_for end;
-    clock timestamptz;
-    since timestamptz;
-    replaced job;
-    waited boolean;
-    held boolean;
-  begin
-    priority := coalesce(priority, 0);
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-      timed => num_nonnulls(delay, run_at) > 0);
-    perform _check_group(group_key);
+  target := _find_queue(queue);
+  priority := coalesce(priority, 0);
+  perform _check_job(target, payload, headers, priority, delay, run_at);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    timed => num_nonnulls(delay, run_at) > 0);
+  perform _check_group(group_key);
+  if num_nonnulls(depends_on, on_dead) > 0 then
     perform _check_links(depends_on, on_dead);
-    perform _check_options(options);
-    if target.policy <> 'standard' then
-      select * into dedup_key, group_key
-      from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
-    end if;
-    outcome := 'inserted';
-    if dedup_key is not null then
-      replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
-        windowed => window_for is not null);
-      if replaced.id is not null and replaced.lane_id is null then
-        job_id := replaced.id;
-        outcome := 'existing';
-        return;
-      elsif replaced.id is not null then
-        outcome := 'replaced';
-      end if;
-    end if;
-
-    lane := (target.id << 16) + priority + 32768;
-    clock := _register_producer(lane);
-    if priority <> 0 or group_key is not null then
-      perform _add_lane(lane, ordered => group_key is not null);
-    end if;
-    -- One that has waited in its group, or has run, keeps its place, but stands where claims look.
-    waited := coalesce(replaced.turn > 0, false);
-    held := coalesce(replaced.run_at = 'infinity', false) and not waited;
-    since := case
-      when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
-    end;
-    run_at := case
-      when delay is not null then clock + _fixed_interval(delay)
-      when dedup_mode = 'debounce' then _debounce_run_at(
-        clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
-        case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
-      when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
-        then coalesce(replaced.resume_at, replaced.run_at)
-      else greatest(clock, run_at)
-    end;
-    insert into job (
-      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-      keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
-    )
-    overriding system value
-    values (
-      coalesce(replaced.id, nextval('job_id_seq')), lane,
-      case when held then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-      case when held or waited and group_key is not null then run_at end,
-      since, target.version,
-      case when group_key is not null then case when waited then 2 else 0 end end,
-      coalesce(replaced.token, 0),
-      greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in), _fixed_interval(expires_in),
-      target.keep_done, dedup_key, group_key, max_attempts, _fixed_interval(visibility_timeout),
-      retry_backoff, retry_factor, _fixed_interval(retry_delay), _fixed_interval(retry_max_delay), retry_jitter,
-      headers, payload
-    )
-    returning id into job_id;
-    if dedup_key is not null then
-      perform _assign_key(target.id, dedup_key, job_id, since, window_for);
-    end if;
-    if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
-      perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
-    end if;
-    if replaced.awaited then
-      perform _unpark_group_jobs(array[
-        _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-    end if;
-    if run_at < clock + interval '1 minute' then
-      perform _notify_if_idle(target.id);
-    end if;
-  end;
+  end if;
+  perform _check_options(options);
+  if target.policy <> 'standard' then
+    select * into dedup_key, group_key
+    from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+  end if;
+  result := _enqueue_job(
+    target, payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers);
+  job_id := result.job_id;
+  outcome := result.outcome;
 end
 $$;
 
 comment on function enqueue is
-  'Puts one job into a queue, in the caller''s transaction. payload: any JSON value. priority: '
-  'higher runs first, -32768 to 32767. delay wins over run_at; both may be omitted (now). '
-  'Intervals are 0 to 9007199254740 ms; null options take the queue''s default. dedup_key, 1 to '
-  '1000 bytes: while a live job of the queue has it, dedup_mode ignore (the default) keeps that '
-  'job, and replace puts this one in its place; one that runs, or whose lease ran out and is not '
-  'swept yet, goes on, and this one is inserted and has the key. With dedup_for the key is held '
-  'for so long from now instead, whatever becomes of the job. debounce is replace, and the job '
-  'runs once dedup_for has passed since the last call, or dedup_max_wait since the first. '
-  'group_key, 1 to 1000 bytes: jobs of the queue that have it run in order, group_limit at a '
-  'time. parent_id: a live job, which runs once its children have ended; a running one may add '
-  'children and runs again after them. depends_on: live jobs that must be done before this one '
-  'runs. on_dead: what becomes of it if a child or one of these is lost, run, cancel or hold; '
-  'default run for a child, cancel for the others. Answers (job_id, outcome): inserted, existing '
-  'or replaced. Errors: JQ001, JQ003 (no such live job), JQ004 (jobs would wait for each other), '
-  'JQ005, JQ007, 22023; 40001 above READ COMMITTED if another transaction has just taken the key.';
+  'Adds one job to a queue in the caller''s transaction. Returns job_id and an outcome: inserted, '
+  'existing or replaced. payload is any JSON value. priority is -32768 to 32767; higher runs '
+  'first. The job is due after delay, otherwise at run_at, otherwise now; a past run_at means now. '
+  'expires_in counts from the run time. Intervals are 0 to 9007199254740 ms. A null option uses '
+  'the queue''s setting. If a live job of the queue holds dedup_key (1 to 1000 bytes), dedup_mode '
+  'decides: ignore (the default) keeps that job, and replace overwrites it. A running job, or one '
+  'whose expired lease has not been swept, is not replaced: the new job is inserted and takes over '
+  'the key. With dedup_for, the key is held for that interval instead of for the life of the job. '
+  'debounce replaces the job and runs it dedup_for after the last call, or at most dedup_max_wait '
+  'after the first. Jobs with the same group_key (1 to 1000 bytes) run in order, group_limit at a '
+  'time. parent_id names a live job that runs after its children have ended; a running job may add '
+  'children and then runs again after them. depends_on lists live jobs that must finish first. '
+  'on_dead (run, cancel or hold) applies to this job if a child or dependency dies or is '
+  'cancelled; the default is run for children and cancel for dependencies. Errors: JQ001, JQ003 '
+  '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
+  'if a concurrent transaction took the key.';
 
--- enqueue_many: puts many jobs into a queue at once, in the caller's transaction: all or none.
+-- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  as _register_producer, for each priority used; as enqueue for dedup keys: all keys in their order,
---         then the rows of jobs to be replaced in id order, as whoever locks many jobs does.
--- Raises: as enqueue; DETAIL names the item. 22023 also for arrays of unequal length or not counted
---         from 1.
--- Notes:  Ids are drawn in input order, so jobs of one run time and priority run in that order.
---         With keys or links, what is new is inserted without them first. Only jobs that may
---         replace others, or have a window, are entered one by one, first those whose key is held.
---         The insert leaves out what it should not take; if anything is missing then, _check_jobs
---         finds the first such item and words the error, which undoes the rest.
+-- Locks:  as _insert_jobs; all dedup keys in key order, then the jobs to replace in id order.
+-- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
   payloads jsonb[],
@@ -5930,169 +6085,139 @@ as $$
 #variable_conflict use_column
 declare
   target queue;
-  base bigint;
-  clock timestamptz;
-  lane bigint;
-  inserted bigint;
-  own text[];
+  keys text[];
   groups text[];
-  keeps boolean;
+  keeps_holder boolean;
   holders bigint[];
+  new_items bigint[];
   k record;
-  places bigint[];
-  entered record;
+  result record;
   ids bigint[];
   outcomes text[];
 begin
+  -- Fast path: only payloads.
   select q.* into target from queue q where q.name = enqueue_many.queue collate "C" and q.current;
-  if not coalesce(
-    target.policy = 'standard'
+  if target.policy = 'standard'
     and array_ndims(payloads) = 1
     and array_lower(payloads, 1) = 1
     and options = '{}'
     and num_nonnulls(headers, priorities, delays, run_ats, max_attempts, visibility_timeout,
       expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
       group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
-      on_dead) = 0,
-    false)
+      on_dead) = 0
   then
-    target := _find_queue(queue);
-    perform _check_enqueue_arrays(payloads,
-      array[_array_bounds(headers), _array_bounds(priorities), _array_bounds(delays), _array_bounds(run_ats),
-        _array_bounds(group_keys), _array_bounds(dedup_keys)]);
-    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter);
-    perform _check_options(options);
-    perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
-      group_keys);
-    perform _check_links(depends_on, on_dead);
-    if cardinality(payloads) = 0 then
-      return;
-    end if;
-    own := dedup_keys;
-    if target.policy <> 'standard' then
-      select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
-      into own, groups
-      from generate_series(1, cardinality(payloads)) u (ordinal)
-      cross join lateral _apply_policy(
-        target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
-    end if;
-    own := case when num_nonnulls(variadic own) > 0 then own end;
-    keeps := coalesce(dedup_mode, 'ignore') = 'ignore'
-      and target.policy not in ('short', 'stately');
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats)
-    where own is not null;
-    if own is not null and not (keeps and target.policy = 'standard' and dedup_for is null) then
-      for k in
-        select * from _reserve_keys(target.id, own, not keeps,
-          windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
-      loop
-        ids[k.place] := k.holder;
-        outcomes[k.place] := 'existing';
-        if k.holder is null or not keeps then
-          entered := enqueue(
-            queue, payloads[k.place], priorities[k.place], delays[k.place], run_ats[k.place],
-            max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-            retry_max_delay, retry_jitter, group_keys[k.place], dedup_keys[k.place],
-            case when dedup_keys[k.place] is not null then dedup_mode end,
-            case when dedup_keys[k.place] is not null then dedup_for end,
-            case when dedup_keys[k.place] is not null then dedup_max_wait end, parent_id,
-            depends_on, on_dead, headers[k.place]);
-          ids[k.place] := entered.job_id;
-          outcomes[k.place] := entered.outcome;
-        end if;
-      end loop;
-      return query
-      select u.ordinal, u.job_id, u.outcome
-      from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
-      return;
-    end if;
-    if num_nonnulls(own, parent_id, depends_on, on_dead) > 0 then
-      if own is not null then
-        select array_agg(k.holder order by k.place),
-          coalesce(array_agg(k.place order by k.place) filter (where k.is_new), '{}')
-        into holders, places
-        from _reserve_keys(target.id, own, replacing => false, windowed => false) k;
-      end if;
-      ids := array(
-        select e.job_id from enqueue_many(
-          queue, _array_select(payloads, places), _array_select(priorities, places), _array_select(delays, places),
-          _array_select(run_ats, places), _array_select(headers, places), max_attempts, visibility_timeout,
-          expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
-          _array_select(group_keys, places)) e
-        order by e.ordinal);
-      perform _link_new_jobs(ids, parent_id, depends_on, on_dead) where cardinality(ids) > 0;
-      return query select * from _assign_keys(target.id, ids, own, holders, places);
-      return;
-    end if;
-    group_keys := coalesce(groups, group_keys);
+    return query
+    select u.ordinal, u.job_id, 'inserted'
+    from unnest(_insert_jobs(target, payloads)) with ordinality u (job_id, ordinal);
+    return;
   end if;
 
-  base := (target.id << 16) + 32768;
-  for lane in
-    select distinct base + coalesce(p, 0)
-    from unnest(coalesce(priorities, '{0}')) p
-    order by 1
-  loop
-    clock := _register_producer(lane);
-    if lane <> base or group_keys is not null then
-      perform _add_lane(lane, ordered => group_keys is not null);
-    end if;
-  end loop;
-
-  return query
-  with inserted as (
-    insert into job (
-      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
-    )
-    select base + coalesce(x.priority, 0), x.due, clock, target.version,
-      case when x.group_key is not null then 0 end,
-      x.due + coalesce(_fixed_interval(enqueue_many.expires_in), target.expires_in),
-      _fixed_interval(enqueue_many.expires_in), target.keep_done, x.group_key, enqueue_many.max_attempts,
-      _fixed_interval(enqueue_many.visibility_timeout), enqueue_many.retry_backoff,
-      enqueue_many.retry_factor, _fixed_interval(enqueue_many.retry_delay),
-      _fixed_interval(enqueue_many.retry_max_delay), enqueue_many.retry_jitter, x.headers, x.payload
-    from (
-      select u.payload, u.headers, u.priority, u.group_key,
-        case when u.delay is null then greatest(clock, u.run_at)
-          else clock + _fixed_interval(u.delay) end as due
-      from unnest(payloads, enqueue_many.headers, priorities, group_keys, delays, run_ats)
-        with ordinality u (payload, headers, priority, group_key, delay, run_at, ordinal)
-      where _is_valid_job(
-        u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
-      order by u.ordinal
-    ) x
-    returning id
-  )
-  select row_number() over (order by i.id), i.id, 'inserted' from inserted i;
-  get diagnostics inserted = row_count;
-  if inserted < cardinality(payloads) then
+  target := _find_queue(queue);
+  if payloads is null then
+    raise exception 'payloads must not be null' using errcode = '22023';
+  end if;
+  perform _check_arrays(
+    '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+    array[
+      _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+      _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+      _array_bounds(dedup_keys)]);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _check_options(options);
+  perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+    group_keys);
+  perform _check_links(depends_on, on_dead);
+  if cardinality(payloads) = 0 then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  if num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  else
+    keys := null;
   end if;
 
-  perform _notify_if_idle(target.id)
-  where num_nonnulls(delays, run_ats) = 0 or exists (
-    select
-    from unnest(payloads, delays, run_ats) u (payload, delay, run_at)
-    where coalesce(clock + u.delay, u.run_at, clock) < clock + interval '1 minute');
+  -- Keys with replacement, a window or a policy require one enqueue per item.
+  keeps_holder := coalesce(dedup_mode, 'ignore') = 'ignore'
+    and not _policy_frees_key_on_claim(target.policy);
+  if keys is not null and not (keeps_holder and target.policy = 'standard' and dedup_for is null)
+  then
+    for k in
+      select * from _reserve_keys(target.id, keys, not keeps_holder,
+        windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
+    loop
+      ids[k.item] := k.holder;
+      outcomes[k.item] := 'existing';
+      if k.holder is null or not keeps_holder then
+        result := enqueue(
+          queue, payloads[k.item], priorities[k.item], delays[k.item], run_ats[k.item],
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_keys[k.item], dedup_keys[k.item],
+          case when dedup_keys[k.item] is not null then dedup_mode end,
+          case when dedup_keys[k.item] is not null then dedup_for end,
+          case when dedup_keys[k.item] is not null then dedup_max_wait end, parent_id,
+          depends_on, on_dead, headers[k.item]);
+        ids[k.item] := result.job_id;
+        outcomes[k.item] := result.outcome;
+      end if;
+    end loop;
+    return query
+    select u.ordinal, u.job_id, u.outcome
+    from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
+    return;
+  end if;
+
+  -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+  if keys is not null then
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key.
+    target := _find_queue(queue);
+  end if;
+  if cardinality(payloads) > 0 then
+    ids := _insert_jobs(
+      target, payloads, priorities, delays, run_ats, headers, groups, max_attempts,
+      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+    end if;
+  end if;
+  return query select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
 end
 $$;
 
 comment on function enqueue_many is
-  'Puts many jobs into a queue, all or none, in the caller''s transaction. Arrays have one element '
-  'per payload, a null one meaning the default; the other options hold for all. Answers one row '
-  'per payload in input order: (ordinal from 1, job_id, outcome as in enqueue). Errors as '
-  'enqueue, DETAIL naming the item.';
+  'Adds a batch of jobs to a queue atomically, in the caller''s transaction. Each array has one '
+  'element per payload, and a null element means the default. depends_on and the scalar options '
+  'apply to every job. Returns one row per payload in input order: ordinal (from 1), job_id, and '
+  'outcome as in enqueue. Errors: as enqueue; DETAIL names the item.';
 
--- enqueue_tree: puts a whole tree of jobs into their queues: each waits for its children.
+-- enqueue_tree: adds a tree of jobs atomically. Each job waits for its children.
 --
--- Locks:  as enqueue, for each.
--- Raises: as enqueue, also for values of a wrong type; DETAIL names the node, as in
+-- Locks:  as enqueue, for each job.
+-- Raises: as enqueue; 22023 for a value of the wrong type. DETAIL names the node, as in
 --         'tree.children[2]'.
--- Notes:  All or none. A job whose dedup_key another one has ('existing') is left as it is, and
---         what stands below it is not made.
+-- Notes:  If a node is a duplicate ('existing'), the existing job is unchanged and the node's
+--         descendants are skipped.
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -6108,7 +6233,7 @@ as $$
 declare
   item record;
   job record;
-  made record;
+  result record;
   lineage bigint[];
   queues text[];
   parents bigint[] := array[]::bigint[];
@@ -6117,7 +6242,9 @@ declare
   hint text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
-    raise exception 'max_jobs and max_depth must not be null or negative' using errcode = '22023';
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
   end if;
   ordinal := 0;
   for item in
@@ -6135,22 +6262,22 @@ begin
       dedup_max_wait interval, parent_id bigint, depends_on bigint[], on_dead text, headers jsonb);
     queues[item.depth + 1] := coalesce(job.queue, queues[item.depth]);
     parent_id := coalesce(lineage[item.depth], job.parent_id);
-    made := enqueue(
+    result := enqueue(
       queues[item.depth + 1], coalesce(item.node -> 'payload', '{}'), job.priority, job.delay,
       job.run_at, job.max_attempts, job.visibility_timeout, job.expires_in, job.retry_backoff,
       job.retry_factor, job.retry_delay, job.retry_max_delay, job.retry_jitter, job.group_key,
       job.dedup_key, job.dedup_mode, job.dedup_for, job.dedup_max_wait, parent_id, job.depends_on,
       job.on_dead, job.headers);
-    lineage[item.depth + 1] := case when made.outcome <> 'existing' then made.job_id end;
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
     end if;
     ordinal := ordinal + 1;
-    job_id := made.job_id;
-    outcome := made.outcome;
+    job_id := result.job_id;
+    outcome := result.outcome;
     return next;
   end loop;
-  -- At once, and not only by the commit: they are new, so it holds up nobody.
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 exception when data_exception then
   get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
@@ -6164,12 +6291,12 @@ end
 $$;
 
 comment on function enqueue_tree is
-  'Puts a tree of jobs into their queues, all or none. tree: a JSON object with the arguments of '
-  'enqueue by their names, payload and queue among them, and `children`, an array of such '
-  'objects; a child without queue goes into its parent''s. A parent runs when its children have '
-  'ended, see child_results. A tree of more than max_jobs jobs, or with more than max_depth levels '
-  'below its root, is refused. Answers one row per job, each after its parent: (ordinal from 1, '
-  'job_id, parent_id, outcome as in enqueue). Errors as enqueue, DETAIL naming the job.';
+  'Adds a tree of jobs atomically. tree is a JSON object whose keys are the arguments of enqueue, '
+  'plus `children`, an array of such objects. A child without a queue uses its parent''s. A parent '
+  'runs after its children have ended; see child_results. Rejects a tree with more than max_jobs '
+  'jobs or more than max_depth levels below the root. Returns one row per job, parents first: '
+  'ordinal (from 1), job_id, parent_id, and outcome as in enqueue. Errors: as enqueue; DETAIL '
+  'names the node.';
 
 -- _backoff: returns the retry delay after a failed attempt.
 --
@@ -7039,7 +7166,7 @@ comment on function retry_many is
   'error and the job''s backoff. Returns one row per item in input order, with ordinal counted '
   'from 1 and outcome as in retry. A stale item does not affect the others. Errors: 22023.';
 
--- queues: the queues with their current settings.
+-- queues: queues and their current settings.
 create or replace view queues as
 select
   q.name as queue,
@@ -7068,52 +7195,49 @@ from queue q
 left join queue d on d.id = q.dead_letter_queue_id and d.current
 where q.current;
 
-comment on view queues is 'Queues with their current settings.';
-comment on column queues.queue is 'Name.';
-comment on column queues.max_attempts is 'Runs in all, the first included.';
-comment on column queues.visibility_timeout is 'Length of a lease.';
-comment on column queues.retry_backoff is 'fixed, linear or exponential.';
-comment on column queues.retry_factor is 'Base of the exponential curve.';
-comment on column queues.retry_delay is 'Delay before the second run.';
-comment on column queues.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column queues.retry_jitter is
-  'The delay is multiplied with a number drawn uniformly from here.';
+comment on view queues is 'Queues and their current settings.';
+comment on column queues.queue is 'Queue name.';
+comment on column queues.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column queues.visibility_timeout is 'Lease duration.';
+comment on column queues.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
+comment on column queues.retry_delay is 'Delay before the first retry.';
+comment on column queues.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
-  'A job not finished this long after its run time is dead; null: never.';
-comment on column queues.keep_done is 'How long done jobs are kept; 0: not at all.';
-comment on column queues.keep_dead is 'How long dead jobs are kept.';
+  'Time after its run time at which an unfinished job expires; null for no expiry.';
+comment on column queues.keep_done is 'Retention period after a job is done; 0 keeps no history.';
+comment on column queues.keep_dead is 'Retention period of dead jobs.';
 comment on column queues.dead_letter_queue is
-  'In which its dead jobs become jobs; null: they become rows of dead_jobs.';
+  'Queue that receives the dead jobs; if null, they go to dead_jobs.';
 comment on column queues.policy is
-  'How many jobs of one dedup key there may be: standard (one that lives, if it has a key), short '
-  '(one that has not begun), singleton (one that runs), stately (one of each), exclusive (one). '
-  'Jobs without a key count as one.';
-comment on column queues.max_running is
-  'At most so many of its jobs run at once; null: any number.';
+  'Limit per dedup key: standard (one live job), short (one job not yet claimed), singleton (one '
+  'running job), stately (one of each) or exclusive (one live job). Except under standard, jobs '
+  'without a key share one key.';
+comment on column queues.max_running is 'Maximum number of running jobs; null for no limit.';
 comment on column queues.rate_limit is
-  'At most so many runs begin within any rate_interval; null: any number.';
-comment on column queues.rate_interval is 'What rate_limit counts in.';
-comment on column queues.group_limit is 'How many jobs of one group run at once.';
+  'Maximum number of attempts started in any rate_interval; null for no limit.';
+comment on column queues.rate_interval is 'Length of the sliding window of rate_limit.';
+comment on column queues.group_limit is 'Maximum number of running jobs per group.';
 comment on column queues.dead_group is
-  'When a job of a group dies: skip goes on with the next, block waits for somebody to look.';
-comment on column queues.notify is 'Whether idle consumers are woken.';
-comment on column queues.max_payload is 'Bytes of the payload as JSON text.';
-comment on column queues.paused is 'Whether claims find nothing.';
-comment on column queues.created_at is 'Since when these settings hold for new jobs.';
+  'Effect of a dead job on its group: skip runs the next job, block stops the group.';
+comment on column queues.notify is 'Whether idle consumers are notified of new jobs.';
+comment on column queues.max_payload is 'Maximum payload size in bytes of JSON text.';
+comment on column queues.paused is 'Whether the queue is paused.';
+comment on column queues.created_at is 'When these settings took effect.';
 
--- subscriptions: which queues get a job for which topics.
+-- subscriptions: subscriptions of queues to topic patterns.
 create or replace view subscriptions as
 select s.pattern, q.name as queue, s.created_at
 from subscription s
 join queue q on q.id = s.queue_id and q.current;
 
-comment on view subscriptions is 'Which queues get a job for what is published.';
-comment on column subscriptions.pattern is
-  'Topics that match: * stands for one word, # for any number.';
-comment on column subscriptions.queue is 'The queue.';
-comment on column subscriptions.created_at is 'Database clock at subscribe.';
+comment on view subscriptions is 'Subscriptions of queues to topic patterns.';
+comment on column subscriptions.pattern is 'Topic pattern: * matches one word, # zero or more.';
+comment on column subscriptions.queue is 'Queue name.';
+comment on column subscriptions.created_at is 'When the subscription was created.';
 
--- dedup_keys: the dedup keys that are held, by which job, and until when.
+-- dedup_keys: dedup keys that are currently held.
 create or replace view dedup_keys as
 select q.name as queue, d.key as dedup_key, d.job_id, d.until
 from dedup d
@@ -7121,16 +7245,16 @@ join queue q on q.id = d.queue_id and q.current
 cross join (select _now() as clock offset 0) c
 where coalesce(d.until > c.clock, exists (select from job j where j.id = d.job_id));
 
-comment on view dedup_keys is 'Dedup keys that are held.';
-comment on column dedup_keys.queue is 'The queue.';
+comment on view dedup_keys is 'Dedup keys that are currently held.';
+comment on column dedup_keys.queue is 'Queue name.';
 comment on column dedup_keys.dedup_key is
-  'The key. Empty: all jobs without one, in a queue whose policy counts them.';
+  'Dedup key. Under a queue policy, jobs without a key share the empty key.';
 comment on column dedup_keys.job_id is
-  'The job that holds it. With a window it may be done, dead or gone.';
+  'Job that holds the key. During a window, the job may already have ended.';
 comment on column dedup_keys.until is
-  'End of its window: from then on the key is free. Null: as long as the job lives.';
+  'End of the dedup window; null if the key is held for the life of the job.';
 
--- schedules: the schedules, when they run next, and what became of the last tick.
+-- schedules: schedules with their next and latest ticks.
 create or replace view schedules as
 select
   s.name,
@@ -7163,44 +7287,48 @@ select
   s.changed_at
 from schedule s;
 
-comment on view schedules is 'Schedules: what they make, when next, and what the last tick made.';
-comment on column schedules.name is 'Name.';
-comment on column schedules.queue is 'The queue that the jobs go to.';
-comment on column schedules.cron is 'When: a cron expression.';
-comment on column schedules.every is 'Or an interval, counted from 1970-01-01 UTC.';
-comment on column schedules.timezone is 'In which cron is meant; null with every.';
-comment on column schedules.payload is 'Of the jobs.';
-comment on column schedules.headers is 'Of the jobs; schedule and tick are added.';
-comment on column schedules.priority is 'Of the jobs; higher runs first.';
-comment on column schedules.misfire is 'Of ticks that were missed: skip, one or all.';
-comment on column schedules.misfire_window is 'A later tick is dropped; null: none is too late.';
+comment on view schedules is 'Schedules with their next and latest ticks.';
+comment on column schedules.name is 'Schedule name.';
+comment on column schedules.queue is 'Queue name.';
+comment on column schedules.cron is 'Cron expression; null if every is set.';
+comment on column schedules.every is 'Interval between ticks, counted from 1970-01-01 UTC.';
+comment on column schedules.timezone is 'Time zone of cron; null if every is set.';
+comment on column schedules.payload is 'Payload of each job.';
+comment on column schedules.headers is 'Headers of each job; schedule and tick are added.';
+comment on column schedules.priority is 'Priority; higher runs first.';
+comment on column schedules.misfire is 'Which missed ticks run: skip, one or all.';
+comment on column schedules.misfire_window is
+  'Ticks overdue by more than this are dropped; null for no limit.';
 comment on column schedules.overlap is
-  'Whether a tick makes a job while the last one is not finished: allow or skip.';
+  'Whether a tick enqueues a job while the previous job is unfinished: allow or skip.';
 comment on column schedules.max_attempts is
-  'Of the jobs; null: as the queue says. So the seven below.';
-comment on column schedules.visibility_timeout is 'Length of a lease.';
+  'Maximum number of attempts. Here and in the next seven columns, null means the queue''s '
+  'setting.';
+comment on column schedules.visibility_timeout is 'Lease duration.';
 comment on column schedules.expires_in is
-  'A job not finished this long after its run time is dead.';
-comment on column schedules.retry_backoff is 'fixed, linear or exponential.';
-comment on column schedules.retry_factor is 'Base of the exponential curve.';
-comment on column schedules.retry_delay is 'Delay before the second run.';
-comment on column schedules.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column schedules.retry_jitter is 'Range that a delay is multiplied with.';
-comment on column schedules.group_key is
-  'Jobs of a queue with the same one run in turn; null: none.';
-comment on column schedules.dedup_key is 'None is made while a live job of the queue has it.';
-comment on column schedules.paused is 'Whether it makes no jobs.';
-comment on column schedules.next_run_at is 'The next tick; null while it is paused.';
-comment on column schedules.last_run_at is 'The last tick that made a job.';
-comment on column schedules.last_job_id is 'That job.';
+  'Time after its run time at which an unfinished job expires.';
+comment on column schedules.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column schedules.retry_factor is 'Growth factor of exponential backoff.';
+comment on column schedules.retry_delay is 'Delay before the first retry.';
+comment on column schedules.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column schedules.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column schedules.group_key is 'Group key; null if none.';
+comment on column schedules.dedup_key is 'Dedup key; ticks are skipped while a job holds it.';
+comment on column schedules.paused is 'Whether the schedule is paused.';
+comment on column schedules.next_run_at is 'Next tick; null while paused.';
+comment on column schedules.last_run_at is 'Latest tick that enqueued a job.';
+comment on column schedules.last_job_id is 'Job enqueued at last_run_at.';
 comment on column schedules.last_skip_at is
-  'The last tick that made no job: because the one before was not finished (overlap skip), '
-  'another has the dedup_key, or the queue''s policy allows no other.';
+  'Latest tick skipped because of overlap, the dedup key or the queue''s policy.';
 comment on column schedules.last_error is
-  'Why no job could be made for the next tick, tried again each minute; null: all is well.';
-comment on column schedules.changed_at is 'Database clock when it was made or last changed.';
+  'Error of the pending tick, which is retried every minute; null if none.';
+comment on column schedules.changed_at is 'When the schedule was created or last changed.';
 
--- jobs: the live jobs as they stand, with every option resolved.
+-- jobs: live jobs, with the queue's settings filled in for omitted options.
+--
+-- The encodings are written out because a reader would need EXECUTE on the helper functions. turn 1
+-- holds a group slot; turns above 2 are parked for a group or a dependency. The low 16 bits of
+-- lane_id are the priority plus 32768.
 create or replace view jobs as
 select
   j.id as job_id,
@@ -7242,41 +7370,40 @@ from job j
 join queue q on q.version = j.settings
 cross join (select _now() as clock offset 0) c;
 
-comment on view jobs is 'Live jobs with every option resolved.';
-comment on column jobs.job_id is 'Id.';
-comment on column jobs.queue is 'Name of the queue.';
+comment on view jobs is 'Live jobs, with the queue''s settings filled in for omitted options.';
+comment on column jobs.job_id is 'Job id.';
+comment on column jobs.queue is 'Queue name.';
 comment on column jobs.state is
-  'ready, scheduled (run_at in the future), waiting (for its turn in its group, or for another '
-  'job), suspended or running. A job whose lease ran out is ready: the next sweep frees it.';
-comment on column jobs.priority is 'Higher runs first.';
-comment on column jobs.run_at is 'Not before this instant.';
-comment on column jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column jobs.expires_at is 'Dead if not finished by then; null: never.';
-comment on column jobs.attempt is 'Runs begun and not given back.';
-comment on column jobs.max_attempts is 'Runs in all.';
-comment on column jobs.token is 'Of the latest claim.';
-comment on column jobs.worker is 'Label of the claimant; null if not claimed.';
-comment on column jobs.lease_until is 'End of the lease; null if not claimed.';
-comment on column jobs.last_error is 'Error of the last failed run.';
-comment on column jobs.visibility_timeout is 'Length of a lease.';
-comment on column jobs.retry_backoff is 'fixed, linear or exponential.';
-comment on column jobs.retry_factor is 'Base of the exponential curve.';
-comment on column jobs.retry_delay is 'Delay before the second run.';
-comment on column jobs.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column jobs.retry_jitter is 'Range the delay is multiplied with.';
-comment on column jobs.keep_done is 'How long it is kept when it is finished.';
-comment on column jobs.dedup_key is
-  'As the producer gave it. One that runs may have passed it on to a successor.';
-comment on column jobs.group_key is 'Its group; null: none.';
-comment on column jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column jobs.waits_for is
-  'The job that it waits for now, one of its children or of those it depends on; null: none.';
-comment on column jobs.redrives is 'How often it came back from the dead.';
-comment on column jobs.progress is 'What the handler last said with heartbeat.';
-comment on column jobs.headers is 'As the producer gave them.';
-comment on column jobs.payload is 'As the producer gave it.';
+  'One of ready, scheduled (run_at is in the future), waiting (for a group slot or another job), '
+  'suspended or running. A job with an expired lease is shown as ready; the next sweep requeues '
+  'it.';
+comment on column jobs.priority is 'Priority; higher runs first.';
+comment on column jobs.run_at is 'Earliest time at which the job can run.';
+comment on column jobs.enqueued_at is 'When the job was enqueued.';
+comment on column jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column jobs.attempt is 'Number of attempts started, excluding released ones.';
+comment on column jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column jobs.token is 'Fencing token of the latest claim.';
+comment on column jobs.worker is 'Worker name of the current claim; null if not claimed.';
+comment on column jobs.lease_until is 'When the lease expires; null if not claimed.';
+comment on column jobs.last_error is 'Error of the last failed attempt.';
+comment on column jobs.visibility_timeout is 'Lease duration.';
+comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column jobs.retry_delay is 'Delay before the first retry.';
+comment on column jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
+comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column jobs.group_key is 'Group key; null if none.';
+comment on column jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column jobs.waits_for is 'Child or dependency the job is waiting for; null if none.';
+comment on column jobs.redrives is 'Number of times the job was redriven.';
+comment on column jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column jobs.headers is 'Headers set by the producer.';
+comment on column jobs.payload is 'Payload set by the producer.';
 
--- dead_jobs: the dead jobs, with every option resolved.
+-- dead_jobs: dead jobs, retained for their queue's keep_dead.
 create or replace view dead_jobs as
 select
   d.id as job_id,
@@ -7308,36 +7435,36 @@ select
 from dead_job d
 join queue q on q.version = d.settings;
 
-comment on view dead_jobs is 'Dead jobs, kept for the queue''s keep_dead.';
-comment on column dead_jobs.job_id is 'Id, the same as in life.';
-comment on column dead_jobs.queue is 'Name of the queue it died in.';
+comment on view dead_jobs is 'Dead jobs, retained for their queue''s keep_dead.';
+comment on column dead_jobs.job_id is 'Job id.';
+comment on column dead_jobs.queue is 'Queue name.';
 comment on column dead_jobs.reason is
-  'failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column dead_jobs.error is 'Error of the last run.';
-comment on column dead_jobs.dead_at is 'Database clock when it died.';
-comment on column dead_jobs.priority is 'Its priority.';
-comment on column dead_jobs.run_at is 'When its last run was due.';
-comment on column dead_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column dead_jobs.expires_at is 'When it would have expired.';
-comment on column dead_jobs.attempt is 'Runs used.';
-comment on column dead_jobs.max_attempts is 'Runs it had.';
-comment on column dead_jobs.token is 'Of its last claim.';
-comment on column dead_jobs.worker is 'Label of the last claimant.';
-comment on column dead_jobs.visibility_timeout is 'Length of a lease.';
-comment on column dead_jobs.retry_backoff is 'fixed, linear or exponential.';
-comment on column dead_jobs.retry_factor is 'Base of the exponential curve.';
-comment on column dead_jobs.retry_delay is 'Delay before the second run.';
-comment on column dead_jobs.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column dead_jobs.retry_jitter is 'Range the delay was multiplied with.';
-comment on column dead_jobs.dedup_key is 'Its key, which others may hold by now.';
-comment on column dead_jobs.group_key is 'Its group; null: none.';
-comment on column dead_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column dead_jobs.redrives is 'How often it had come back from the dead.';
-comment on column dead_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column dead_jobs.headers is 'As the producer gave them.';
-comment on column dead_jobs.payload is 'As the producer gave it.';
+  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column dead_jobs.error is 'Error of the last attempt.';
+comment on column dead_jobs.dead_at is 'When the job died.';
+comment on column dead_jobs.priority is 'Priority; higher runs first.';
+comment on column dead_jobs.run_at is 'When the last attempt was due.';
+comment on column dead_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column dead_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column dead_jobs.attempt is 'Number of attempts used.';
+comment on column dead_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column dead_jobs.token is 'Fencing token of the latest claim.';
+comment on column dead_jobs.worker is 'Worker name of the latest claim.';
+comment on column dead_jobs.visibility_timeout is 'Lease duration.';
+comment on column dead_jobs.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column dead_jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column dead_jobs.retry_delay is 'Delay before the first retry.';
+comment on column dead_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column dead_jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column dead_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column dead_jobs.group_key is 'Group key; null if none.';
+comment on column dead_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column dead_jobs.redrives is 'Number of times the job was redriven.';
+comment on column dead_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column dead_jobs.headers is 'Headers set by the producer.';
+comment on column dead_jobs.payload is 'Payload set by the producer.';
 
--- done_jobs: history, with every option resolved.
+-- done_jobs: acked and cancelled jobs of queues that keep history.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -7366,31 +7493,31 @@ from (table done_job union all table done_job_legacy) d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
-comment on view done_jobs is 'Finished and cancelled jobs of queues that keep them.';
-comment on column done_jobs.job_id is 'Id, the same as in life.';
-comment on column done_jobs.queue is 'Name of its queue.';
-comment on column done_jobs.outcome is 'acked or cancelled.';
-comment on column done_jobs.result is 'What the ack said.';
-comment on column done_jobs.done_at is 'Database clock when it ended.';
-comment on column done_jobs.keep_until is 'Until then it is shown here.';
-comment on column done_jobs.priority is 'Its priority.';
-comment on column done_jobs.run_at is 'When its last run was due.';
-comment on column done_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column done_jobs.expires_at is 'When it would have expired.';
-comment on column done_jobs.attempt is 'Runs used.';
-comment on column done_jobs.max_attempts is 'Runs it had.';
-comment on column done_jobs.token is 'Of its last claim.';
-comment on column done_jobs.worker is 'Label of the last claimant.';
-comment on column done_jobs.last_error is 'Error of its last failed run.';
-comment on column done_jobs.dedup_key is 'Its key, which others may hold by now.';
-comment on column done_jobs.group_key is 'Its group; null: none.';
-comment on column done_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column done_jobs.redrives is 'How often it had come back from the dead.';
-comment on column done_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column done_jobs.headers is 'As the producer gave them.';
-comment on column done_jobs.payload is 'As the producer gave it.';
+comment on view done_jobs is 'Acked and cancelled jobs of queues that keep history.';
+comment on column done_jobs.job_id is 'Job id.';
+comment on column done_jobs.queue is 'Queue name.';
+comment on column done_jobs.outcome is 'How the job ended: acked or cancelled.';
+comment on column done_jobs.result is 'Result passed to ack.';
+comment on column done_jobs.done_at is 'When the job was acked or cancelled.';
+comment on column done_jobs.keep_until is 'When the job disappears from this view.';
+comment on column done_jobs.priority is 'Priority; higher runs first.';
+comment on column done_jobs.run_at is 'When the last attempt was due.';
+comment on column done_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column done_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column done_jobs.attempt is 'Number of attempts used.';
+comment on column done_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column done_jobs.token is 'Fencing token of the latest claim.';
+comment on column done_jobs.worker is 'Worker name of the latest claim.';
+comment on column done_jobs.last_error is 'Error of the last failed attempt.';
+comment on column done_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column done_jobs.group_key is 'Group key; null if none.';
+comment on column done_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column done_jobs.redrives is 'Number of times the job was redriven.';
+comment on column done_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column done_jobs.headers is 'Headers set by the producer.';
+comment on column done_jobs.payload is 'Payload set by the producer.';
 
--- all_jobs: every job there is, live, dead or done, in one shape.
+-- all_jobs: live, dead and done jobs. Columns that do not apply to a job are null.
 create or replace view all_jobs as
 select
   job_id,
@@ -7492,42 +7619,43 @@ select
 from done_jobs;
 
 comment on view all_jobs is
-  'Every job that is kept: live, dead or done. What only some of them have is null for the others.';
-comment on column all_jobs.job_id is 'Id.';
-comment on column all_jobs.queue is 'Name of the queue.';
+  'Live, dead and done jobs. Columns that do not apply to a job are null.';
+comment on column all_jobs.job_id is 'Job id.';
+comment on column all_jobs.queue is 'Queue name.';
 comment on column all_jobs.state is
-  'ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-comment on column all_jobs.priority is 'Higher runs first.';
-comment on column all_jobs.run_at is 'When its next run is due, or its last one was.';
-comment on column all_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column all_jobs.expires_at is 'Dead if not finished by then; null: never.';
-comment on column all_jobs.attempt is 'Runs used.';
-comment on column all_jobs.max_attempts is 'Runs in all.';
-comment on column all_jobs.token is 'Of the latest claim.';
-comment on column all_jobs.worker is 'Label of the latest claimant.';
-comment on column all_jobs.lease_until is 'End of the lease, while it runs.';
-comment on column all_jobs.last_error is 'Error of the last failed run, or what it died of.';
-comment on column all_jobs.visibility_timeout is 'Length of a lease; null if done.';
-comment on column all_jobs.retry_backoff is 'fixed, linear or exponential; null if done.';
-comment on column all_jobs.retry_factor is 'Base of the exponential curve; null if done.';
-comment on column all_jobs.retry_delay is 'Delay before the second run; null if done.';
-comment on column all_jobs.retry_max_delay is 'Cap of the curve, before jitter; null if done.';
-comment on column all_jobs.retry_jitter is 'Range the delay is multiplied with; null if done.';
-comment on column all_jobs.dedup_key is 'As the producer gave it.';
-comment on column all_jobs.group_key is 'Its group; null: none.';
-comment on column all_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column all_jobs.waits_for is
-  'The job that it waits for now, one of its children or of those it depends on; null: none.';
-comment on column all_jobs.redrives is 'How often it came back from the dead.';
-comment on column all_jobs.headers is 'As the producer gave them.';
-comment on column all_jobs.payload is 'As the producer gave it.';
-comment on column all_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column all_jobs.result is 'What the ack said, if done.';
+  'One of ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
+comment on column all_jobs.priority is 'Priority; higher runs first.';
+comment on column all_jobs.run_at is 'When the next attempt is due, or the last one was.';
+comment on column all_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column all_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column all_jobs.attempt is 'Number of attempts used.';
+comment on column all_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column all_jobs.token is 'Fencing token of the latest claim.';
+comment on column all_jobs.worker is 'Worker name of the latest claim.';
+comment on column all_jobs.lease_until is 'When the lease expires; null if not claimed.';
+comment on column all_jobs.last_error is 'Error of the last failed attempt.';
+comment on column all_jobs.visibility_timeout is 'Lease duration; null if done.';
+comment on column all_jobs.retry_backoff is
+  'Backoff type: fixed, linear or exponential; null if done.';
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff; null if done.';
+comment on column all_jobs.retry_delay is 'Delay before the first retry; null if done.';
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter; null if done.';
+comment on column all_jobs.retry_jitter is
+  'Range of the random factor applied to retry delays; null if done.';
+comment on column all_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column all_jobs.group_key is 'Group key; null if none.';
+comment on column all_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column all_jobs.waits_for is 'Child or dependency the job is waiting for; null if none.';
+comment on column all_jobs.redrives is 'Number of times the job was redriven.';
+comment on column all_jobs.headers is 'Headers set by the producer.';
+comment on column all_jobs.payload is 'Payload set by the producer.';
+comment on column all_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column all_jobs.result is 'Result passed to ack.';
 comment on column all_jobs.reason is
-  'Why, if dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column all_jobs.ended_at is 'Database clock when it died or was finished or cancelled.';
+  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column all_jobs.ended_at is 'When the job was acked, was cancelled or died.';
 
--- _check_schedule: refuses a name of a schedule, or a policy, that cannot be; null means not given.
+-- _check_schedule: validates the name and the misfire and overlap options of a schedule.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -7544,39 +7672,30 @@ set search_path from current
 as $$
 begin
   if not coalesce(octet_length(name) between 1 and 200, false) then
-    raise exception 'name must have 1 to 200 bytes' using errcode = '22023';
+    raise exception 'name must have 1 to 200 bytes'
+      using errcode = '22023', detail = format('%s bytes', coalesce(octet_length(name), 0));
   end if;
-  if misfire not in ('skip', 'one', 'all') then
-    raise exception 'unknown misfire'
-      using errcode = '22023',
-        detail = format('misfire = "%s"', left(misfire, 200)),
-        hint = 'It is skip, one or all: what becomes of ticks that were missed.';
-  end if;
+  perform _check_choice('misfire', misfire, '{skip,one,all}');
   perform _check_duration('misfire_window', misfire_window);
   if misfire_window < interval '1 second' then
     raise exception 'misfire_window must be at least one second'
       using errcode = '22023', detail = format('misfire_window = %s', misfire_window);
   end if;
-  if overlap not in ('allow', 'skip') then
-    raise exception 'unknown overlap'
-      using errcode = '22023',
-        detail = format('overlap = "%s"', left(overlap, 200)),
-        hint = 'It is allow or skip: what a tick does while the job before is not finished.';
-  end if;
+  perform _check_choice('overlap', overlap, '{allow,skip}');
 end
 $$;
 
 comment on function _check_schedule is
-  'Refuses an impossible name, misfire, misfire_window or overlap (22023). Private.';
+  'Validates the name and the misfire and overlap options of a schedule. Private.';
 
--- _check_times: refuses what does not say when something is to run, and what says so twice.
+-- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  PostgreSQL takes more for a time zone than it should be here: CET and EST, which are
---         abbreviations to it and know no summer, and any word with a number as in 'Berlin/Mitte7'.
---         So a zone is UTC, or a name with a slash and without digits, Etc/GMT+5 excepted. To
---         look it up in pg_timezone_names takes 50 ms.
+-- Notes:  PostgreSQL also accepts abbreviations without daylight saving rules (CET, EST) and POSIX
+--         specifications ('Berlin/Mitte7'). To exclude them, a zone must be UTC, Etc/GMT with an
+--         offset, or a name with a slash and no digits. A lookup in pg_timezone_names would take
+--         about 50 ms.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
 language plpgsql
@@ -7587,7 +7706,7 @@ begin
   if num_nonnulls(cron, every) <> 1 then
     raise exception 'either cron or every must be given'
       using errcode = '22023',
-        hint = 'For times of the day cron => ''0 8 * * mon-fri'', else every => ''90 min''.';
+        hint = 'Pass exactly one, such as cron => ''0 8 * * mon-fri'' or every => ''90 min''.';
   end if;
   if cron is not null then
     perform _parse_cron(cron);
@@ -7600,9 +7719,9 @@ begin
     return;
   end if;
   if every is not null then
-    raise exception 'timezone goes with cron'
+    raise exception 'timezone is not allowed with every'
       using errcode = '22023',
-        hint = 'every counts from 1970-01-01 UTC, in any zone. For a time of the day use cron.';
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
   end if;
   begin
     if timezone = 'UTC' or timezone ~ '^([A-Za-z_-]+/[A-Za-z_/-]+|Etc/GMT[+-][0-9]{1,2})$' then
@@ -7615,17 +7734,17 @@ begin
   raise exception 'no such time zone'
     using errcode = '22023',
       detail = format('timezone "%s"', left(timezone, 200)),
-      hint = 'It is UTC or an IANA name such as Europe/Berlin; select name from pg_timezone_names.';
+      hint = 'Use UTC or an IANA name such as Europe/Berlin; see pg_timezone_names.';
 end
 $$;
 
 comment on function _check_times is
-  'Refuses (22023) a cron expression, interval or time zone that is none. Private.';
+  'Validates the cron expression, interval and time zone of a schedule. Private.';
 
--- _find_schedule: a schedule by its name, to be changed.
+-- _find_schedule: locks and returns the schedule with the given name.
 --
--- Locks:  its row: a tick that is just making its job is waited for.
--- Raises: 22023 if there is none.
+-- Locks:  its row; waits for a tick in progress.
+-- Raises: 22023 no such schedule.
 create or replace function _find_schedule(name text)
 returns schedule
 language plpgsql
@@ -7649,16 +7768,16 @@ end
 $$;
 
 comment on function _find_schedule is
-  'The schedule with that name, locked; 22023 if there is none. Private.';
+  'Locks and returns the schedule with the given name. Private.';
 
--- _fire_schedule: makes the jobs of a schedule whose tick has come, at most n, and moves it on.
+-- _fire_schedule: enqueues up to n jobs for the due ticks of a schedule, and returns the count.
 --
--- Locks:  the schedule's row, which the caller has locked already; as enqueue.
--- Raises: as enqueue, and nothing is done.
--- Notes:  Of several ticks the last one runs, and with misfire `all` each. A job gets the tick's
---         instant as run_at: it may be made just before. Another that has its dedup_key may leave
---         no room for it, as may the queue's policy. What stands in the way of one tick does so for
---         all that are due: they are left out together.
+-- Locks:  the schedule's row, which the caller already holds; as enqueue.
+-- Raises: as enqueue.
+-- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`. The tick is
+--         passed as run_at because the job may be enqueued slightly early.
+--         If overlap, the dedup key or the queue's policy blocks one tick, it blocks all due ticks,
+--         so they are skipped together.
 create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
 returns bigint
 language plpgsql
@@ -7671,25 +7790,25 @@ set jit = off
 as $$
 declare
   due schedule := locked;
-  full_up boolean := due.overlap = 'skip'
+  blocked boolean := due.overlap = 'skip'
     and exists (select from job j where j.id = due.last_job_id);
   tick timestamptz := due.tick_at;
   following timestamptz;
-  entered record;
-  made bigint := 0::bigint;
+  result record;
+  enqueued bigint := 0::bigint;
 begin
   if tick < until - due.misfire_window then
     tick := _next_tick(
       due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
   end if;
-  while tick <= until and made < n loop
+  while tick <= until and enqueued < n loop
     following := _next_tick(due.times, due.every, due.timezone, tick);
-    if following <= until and (due.misfire <> 'all' or full_up) then
+    if following <= until and (due.misfire <> 'all' or blocked) then
       tick := _latest_tick(due.times, due.every, due.timezone, following, until);
       following := _next_tick(due.times, due.every, due.timezone, tick);
     end if;
-    if not full_up then
-      entered := enqueue(
+    if not blocked then
+      result := enqueue(
         due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
         visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
         retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
@@ -7697,14 +7816,14 @@ begin
         retry_jitter => due.retry_jitter, group_key => due.group_key,
         dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick));
     end if;
-    if full_up or entered.outcome = 'existing' then
+    if blocked or result.outcome = 'existing' then
       due.last_skip_at := tick;
-      full_up := true;
+      blocked := true;
     else
       due.last_run_at := tick;
-      due.last_job_id := entered.job_id;
-      made := made + 1;
-      full_up := due.overlap = 'skip';
+      due.last_job_id := result.job_id;
+      enqueued := enqueued + 1;
+      blocked := due.overlap = 'skip';
     end if;
     tick := following;
   end loop;
@@ -7712,23 +7831,23 @@ begin
   set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
     last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
   where s.name = due.name;
-  return made;
+  return enqueued;
 end
 $$;
 
 comment on function _fire_schedule is
-  'Makes the jobs of a schedule''s ticks up to an instant; answers how many. Private.';
+  'Enqueues up to n jobs for the due ticks of a schedule, and returns the count. Private.';
 
--- _fire_schedules: makes the jobs of schedules whose tick has come: those of a queue, or all.
+-- _fire_schedules: enqueues up to n jobs for due schedules, and returns the count. A null queue_id
+-- means all queues.
 --
--- Locks:  their rows, skipping those that others hold: somebody is just making these jobs.
--- Raises: nothing: what goes wrong with a schedule is written into its row, and it is tried again a
---         minute later. Claims call this.
--- Notes:  Ticks of the next 50 ms count as well: for so long a claim may not look again
---         (_maintain_queue). Only under READ COMMITTED, where a row that another has moved on meanwhile
---         is seen as it is now.
---         In a queue with a policy a job may have to wait for a producer that is open. Claims wait
---         for nobody: then the tick is left to the next look.
+-- Locks:  rows of schedule, skipping those that another transaction is firing.
+-- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
+--         is retried a minute later.
+-- Notes:  Includes the ticks of the next 50 ms, because claims may not run _maintain_queue again
+--         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
+--         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
+--         so lock_timeout leaves that tick to the next call.
 create or replace function _fire_schedules(n integer, queue_id bigint default null)
 returns bigint
 language plpgsql
@@ -7743,7 +7862,7 @@ as $$
 declare
   until constant timestamptz := _now() + interval '50 ms';
   due schedule;
-  made bigint := 0::bigint;
+  enqueued bigint := 0::bigint;
   detail text;
 begin
   for due in
@@ -7758,9 +7877,9 @@ begin
     limit n
     for update of s skip locked
   loop
-    exit when made >= n;
+    exit when enqueued >= n;
     begin
-      made := made + _fire_schedule(due, until, n - made::integer);
+      enqueued := enqueued + _fire_schedule(due, until, n - enqueued::integer);
     exception
     when lock_not_available then
       null;
@@ -7772,20 +7891,18 @@ begin
       where s.name = due.name;
     end;
   end loop;
-  return made;
+  return enqueued;
 end
 $$;
 
 comment on function _fire_schedules is
-  'Makes at most n jobs of schedules that are due, of one queue or of all; answers how many. '
-  'Private.';
+  'Enqueues up to n jobs for due schedules, and returns the count. Private.';
 
--- _latest_tick: the last tick that is not after `until`, known that `tick` is one that is not.
+-- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Halves the span again and again: after a month away, a schedule of each minute has missed
---         43,000 ticks, and is here 16 steps from the last.
+-- Notes:  Uses binary search, because a schedule may have missed many thousands of ticks.
 create or replace function _latest_tick(
   times bigint[],
   every interval,
@@ -7816,9 +7933,10 @@ begin
 end
 $$;
 
-comment on function _latest_tick is 'Last tick up to an instant, from an earlier one on. Private.';
+comment on function _latest_tick is 'Returns the last tick at or before `until`. Private.';
 
--- _next_due: when the next schedule of a queue makes a job; null if none does, or it is paused.
+-- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
+-- queue is paused.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -7842,14 +7960,13 @@ begin
 end
 $$;
 
-comment on function _next_due is 'When the next schedule of a queue is due; null: never. Private.';
+comment on function _next_due is 'Returns when the next schedule of a queue is due. Private.';
 
--- _next_tick: the first tick after an instant, of a cron expression or of an interval.
--- times: what _parse_cron answers; null with every.
+-- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
+-- result of _parse_cron, or null with `every`.
 --
 -- Locks:  none.
--- Raises: nothing; the time zone is known.
--- Notes:  Infinity for never, so that whoever waits for it waits.
+-- Raises: nothing; the caller has validated the time zone.
 create or replace function _next_tick(
   times bigint[],
   every interval,
@@ -7865,10 +7982,9 @@ return coalesce(
   'infinity');
 
 comment on function _next_tick is
-  'First tick after an instant, of a parsed cron expression or an interval; infinity: never. '
-  'Private.';
+  'Returns the first tick after a given time, or infinity if there is none. Private.';
 
--- _schedule_findings: what doctor says about schedules.
+-- _schedule_findings: returns the findings of doctor about schedules.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -7884,7 +8000,7 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'Its tick waits, and is tried again each minute. Mend the cause, or unschedule it.'
+    'The tick is retried every minute. Fix the cause or call unschedule.'
   from schedule s
   where s.last_error is not null
     or not exists (select from queue q where q.name = s.queue and q.current);
@@ -7892,20 +8008,21 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
+    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
 end
 $$;
 
-comment on function _schedule_findings is 'Findings about schedules, for doctor. Private.';
+comment on function _schedule_findings is
+  'Returns the findings of doctor about schedules. Private.';
 
--- _tick_headers: what a job of a schedule has for headers: its own, the schedule, and the tick.
+-- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The tick in UTC and ISO 8601, whatever the session's time zone.
+-- Notes:  The tick is formatted as ISO 8601 in UTC, regardless of the session's time zone.
 create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
 returns jsonb
 language sql
@@ -7913,9 +8030,10 @@ stable
 return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
 
-comment on function _tick_headers is 'Headers of a job that a schedule makes. Private.';
+comment on function _tick_headers is
+  'Adds the schedule name and the tick to a job''s headers. Private.';
 
--- next_runs: when a schedule would run: a look ahead that changes nothing.
+-- next_runs: previews the run times of a cron expression or interval.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -7938,14 +8056,14 @@ begin
   perform _check_times(cron, every, timezone);
   if not coalesce(n between 0 and 1000, false) then
     raise exception 'n is out of range'
-      using errcode = '22023', detail = format('n = %s', n), hint = 'It is 0 to 1000.';
+      using errcode = '22023', detail = format('n = %s', n), hint = 'The range is 0 to 1000.';
   end if;
   after := coalesce(after, _now());
   if not after between '1970-01-01 00:00+00' and '9999-12-31 00:00+00' then
     raise exception 'after is out of range'
       using errcode = '22023',
         detail = format('after = %s', after),
-        hint = 'It is an instant of the years 1970 to 9999.';
+        hint = 'Use a time in the years 1970 to 9999.';
   end if;
   times := _parse_cron(cron);
   for i in 1..n loop
@@ -7958,17 +8076,18 @@ end
 $$;
 
 comment on function next_runs is
-  'When a schedule with these times would run: the first n instants (0 to 1000) after another, or '
-  'after now; none if never. cron: five fields, minute, hour, day of month, month, day of week, '
-  'with lists, ranges, steps and names; or @hourly, @daily, @weekly, @monthly, @yearly. If both '
-  'fields for days are restricted, one is enough. timezone: an IANA name, default UTC. Or every: '
-  'an interval, counted from 1970-01-01 UTC. Errors: 22023.';
+  'Returns the first n (0 to 1000) times after `after` (default now) at which a schedule would '
+  'run, or no rows if it never would. Pass either cron or every. cron has five fields (minute, '
+  'hour, day of month, month, day of week) with lists, ranges, steps and names, or is @hourly, '
+  '@daily, @weekly, @monthly or @yearly. If both day fields are restricted, either may match. '
+  'timezone is an IANA name, default UTC. every is an interval counted from 1970-01-01 UTC. '
+  'Errors: 22023.';
 
--- pause_schedule: no more jobs by this schedule, until resume_schedule.
+-- pause_schedule: stops a schedule from enqueuing jobs until resume_schedule.
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  Stored: it outlives restarts, and calls of schedule.
+-- Notes:  The pause survives restarts and later calls of schedule.
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql
@@ -7988,14 +8107,14 @@ end
 $$;
 
 comment on function pause_schedule is
-  'A schedule makes no jobs from now on; those it made go on. Answers false if it was paused '
-  'already. Errors: 22023.';
+  'Stops a schedule from enqueuing jobs. Existing jobs are not affected. Returns false if the '
+  'schedule was already paused. Errors: 22023.';
 
--- resume_schedule: a paused schedule makes jobs again, from its next tick on.
+-- resume_schedule: resumes a paused schedule at its next tick.
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  What fell into the pause was not missed, whatever misfire says.
+-- Notes:  Ticks during the pause do not count as missed, so misfire does not apply to them.
 create or replace function resume_schedule(name text)
 returns boolean
 language plpgsql
@@ -8019,18 +8138,18 @@ end
 $$;
 
 comment on function resume_schedule is
-  'Ends a pause_schedule: jobs come again from the next tick on. Answers false if there was no '
-  'pause. Errors: 22023.';
+  'Resumes a paused schedule at its next tick. Returns false if the schedule was not paused. '
+  'Errors: 22023.';
 
--- schedule: makes jobs by the clock from now on; a schedule of that name is changed to this.
+-- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  the schedule's row, if anything changes: a tick that is making its job is waited for.
+-- Locks:  the schedule's row, if it changes; waits for a tick in progress.
 -- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
---         40001 above READ COMMITTED, if another has changed it since the snapshot.
--- Notes:  It says all there is: what is left out goes back to its default. Only a pause stays. So a
---         deployment may call it each time: if nothing is new, nothing is locked or written.
---         With the same times the next tick stays, also one that is late. New times count from
---         now, or from a tick that is late; never from before one that has been dealt with.
+--         40001 above READ COMMITTED if the schedule changed after the snapshot.
+-- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
+--         and writes nothing, so every deployment can repeat it.
+--         If the timing is unchanged, the next tick is kept, even if overdue. New timing starts
+--         from now or from the overdue tick, but never before a tick that was already processed.
 create or replace function schedule(
   name text,
   queue text,
@@ -8066,7 +8185,7 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
   before schedule;
-  made schedule;
+  updated schedule;
 begin
   perform _check_caller('schedule');
   perform _check_schedule(name, misfire, misfire_window, overlap);
@@ -8083,62 +8202,62 @@ begin
   perform _check_options(options);
 
   select * into before from schedule s where s.name = schedule.name collate "C";
-  made := before;
-  made.name := name;
-  made.queue := queue;
-  made.cron := cron;
-  made.times := _parse_cron(cron);
-  made.every := _fixed_interval(every);
-  made.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  made.misfire := coalesce(misfire, 'one');
-  made.misfire_window := coalesce(
+  updated := before;
+  updated.name := name;
+  updated.queue := queue;
+  updated.cron := cron;
+  updated.times := _parse_cron(cron);
+  updated.every := _fixed_interval(every);
+  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
+  updated.misfire := coalesce(misfire, 'one');
+  updated.misfire_window := coalesce(
     _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
-  made.overlap := coalesce(overlap, 'allow');
-  made.priority := coalesce(priority, 0);
-  made.max_attempts := max_attempts;
-  made.visibility_timeout := _fixed_interval(visibility_timeout);
-  made.expires_in := _fixed_interval(expires_in);
-  made.retry_backoff := retry_backoff;
-  made.retry_factor := retry_factor;
-  made.retry_delay := _fixed_interval(retry_delay);
-  made.retry_max_delay := _fixed_interval(retry_max_delay);
-  made.retry_jitter := retry_jitter;
-  made.group_key := group_key;
-  made.dedup_key := dedup_key;
-  made.headers := headers;
-  made.payload := payload;
-  if made is not distinct from before then
+  updated.overlap := coalesce(overlap, 'allow');
+  updated.priority := coalesce(priority, 0);
+  updated.max_attempts := max_attempts;
+  updated.visibility_timeout := _fixed_interval(visibility_timeout);
+  updated.expires_in := _fixed_interval(expires_in);
+  updated.retry_backoff := retry_backoff;
+  updated.retry_factor := retry_factor;
+  updated.retry_delay := _fixed_interval(retry_delay);
+  updated.retry_max_delay := _fixed_interval(retry_max_delay);
+  updated.retry_jitter := retry_jitter;
+  updated.group_key := group_key;
+  updated.dedup_key := dedup_key;
+  updated.headers := headers;
+  updated.payload := payload;
+  if updated is not distinct from before then
     return false;
   end if;
-  if _next_tick(made.times, made.every, made.timezone, clock) = 'infinity' then
+  if _next_tick(updated.times, updated.every, updated.timezone, clock) = 'infinity' then
     raise exception 'the schedule would never run'
       using errcode = '22023',
         detail = format('cron "%s"', left(cron, 200)),
-        hint = 'No month has such a day.';
+        hint = 'The day of month does not occur in the selected months.';
   end if;
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
-    made.paused := coalesce(before.paused, false);
-    made.last_run_at := before.last_run_at;
-    made.last_job_id := before.last_job_id;
-    made.last_skip_at := before.last_skip_at;
-    made.tick_at := case
-      when made.paused
+    updated.paused := coalesce(before.paused, false);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when updated.paused
         or (before.cron, before.every, before.timezone)
-          is not distinct from (made.cron, made.every, made.timezone)
+          is not distinct from (updated.cron, updated.every, updated.timezone)
         then before.tick_at
-      else _next_tick(made.times, made.every, made.timezone, greatest(
+      else _next_tick(updated.times, updated.every, updated.timezone, greatest(
         before.last_run_at, before.last_skip_at,
         least(clock, before.tick_at - interval '1 microsecond')))
     end;
-    made.due_at := made.tick_at;
-    made.last_error := null;
-    made.changed_at := clock;
-    insert into schedule values (made.*) on conflict do nothing;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    insert into schedule values (updated.*) on conflict do nothing;
     exit when found;
   end loop;
-  if made.tick_at < clock + interval '1 minute' then
+  if updated.tick_at < clock + interval '1 minute' then
     perform _notify_if_idle(target.id);
   end if;
   return true;
@@ -8146,19 +8265,19 @@ end
 $$;
 
 comment on function schedule is
-  'Makes a job in a queue at each tick, under a name; a schedule of that name is changed to this. '
-  'Either cron, five fields (minute, hour, day of month, month, day of week) or @hourly, @daily, '
-  '@weekly, @monthly, @yearly, in timezone, an IANA name, default UTC; or every, an interval of at '
-  'least 1 s, counted from 1970-01-01 UTC. Jobs have the payload, and in their headers '
-  '{"schedule": name, "tick": instant}; priority and the other options as in enqueue. misfire: of '
-  'ticks that were missed run the last one (one, the default), each (all), or none (skip); none '
-  'that is later than misfire_window, default 2 min with skip, else unlimited. overlap: whether '
-  'a tick makes a job while the one before is not finished, allow (the default) or skip. Answers '
-  'whether anything changed. Errors: JQ001, JQ005, JQ007, 22023.';
+  'Creates or replaces a named schedule that enqueues a job at each tick. Returns whether anything '
+  'changed. Pass either cron or every. cron has five fields (minute, hour, day of month, month, '
+  'day of week) or is @hourly, @daily, @weekly, @monthly or @yearly; timezone is an IANA name, '
+  'default UTC. every is an interval of at least 1 s, counted from 1970-01-01 UTC. Each job gets '
+  'the payload and the headers {"schedule": name, "tick": time}. Job options are as in enqueue. '
+  'misfire selects which missed ticks run: the latest (one, the default), each (all) or none '
+  '(skip). A tick overdue by more than misfire_window is dropped; the default is 2 min with skip, '
+  'otherwise unlimited. overlap is allow (the default), or skip to omit a tick while the previous '
+  'job is unfinished. Errors: JQ001, JQ005, JQ007, 22023.';
 
--- unschedule: removes a schedule. The jobs that it made stay.
+-- unschedule: deletes a schedule but not its jobs.
 --
--- Locks:  the schedule's row: a tick that is just making its job is waited for.
+-- Locks:  the schedule's row; waits for a tick in progress.
 -- Raises: 22023 for null.
 create or replace function unschedule(name text)
 returns boolean
@@ -8178,9 +8297,10 @@ end
 $$;
 
 comment on function unschedule is
-  'Removes a schedule; the jobs that it made stay. Answers false if there was none. Errors: 22023.';
+  'Deletes a schedule. Existing jobs are not affected. Returns false if there was no such '
+  'schedule. Errors: 22023.';
 
--- _check_pattern: refuses what cannot be a pattern of topics.
+-- _check_pattern: rejects an invalid topic pattern.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -8200,15 +8320,16 @@ begin
     raise exception 'pattern is not valid'
       using errcode = '22023',
         detail = format('pattern "%s"', left(pattern, 300)),
-        hint = 'It is words as in a topic with a dot between, 255 bytes at most. In place of a '
-          'word, * stands for one word and # for any number of them: orders.*.paid, orders.#';
+        hint =
+          'A pattern is a topic of at most 255 bytes in which * matches one word and # zero or '
+          'more, such as orders.*.paid or orders.#';
   end if;
 end
 $$;
 
-comment on function _check_pattern is 'Refuses an invalid pattern of topics (22023). Private.';
+comment on function _check_pattern is 'Rejects an invalid topic pattern. Private.';
 
--- _check_topic: refuses what cannot be a topic.
+-- _check_topic: rejects an invalid topic.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -8228,24 +8349,24 @@ begin
     raise exception 'topic is not valid'
       using errcode = '22023',
         detail = format('topic "%s"', left(topic, 300)),
-        hint = 'It is words of ASCII letters, digits and _ - : / with a dot between, such as '
-          'orders.eu.paid, 255 bytes at most.';
+        hint =
+          'A topic has at most 255 bytes of dot-separated words, such as orders.eu.paid. Words '
+          'consist of ASCII letters, digits and _ - : /';
   end if;
 end
 $$;
 
-comment on function _check_topic is 'Refuses an invalid topic (22023). Private.';
+comment on function _check_topic is 'Rejects an invalid topic. Private.';
 
--- _routes: the subscriptions whose pattern a topic matches.
+-- _routes: returns the subscriptions whose pattern matches a topic.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Follows the topic word by word down the tree of patterns that the index is. `begun` is
---         the beginning of a pattern that has matched the words before `place`; it goes on with the
---         next word, with * in its place, with # at no cost, and after a # with any word passed
---         over. Beginnings that no pattern has are left at once. So the cost grows with the words
---         and not with the subscriptions: 0.2 ms among 10,000 patterns, where trying each as a
---         regular expression took 370.
+-- Notes:  Searches the index of patterns as a trie, so the cost depends on the length of the topic
+--         rather than on the number of subscriptions. `prefix` is the start of a pattern that
+--         matches the words before `next_word`. Each step appends the word, appends * for it,
+--         appends # without consuming a word, or consumes a word after a #. A prefix that no
+--         pattern has is discarded.
 create or replace function _routes(topic text)
 returns table (queue_id bigint, pattern text)
 language plpgsql
@@ -8259,50 +8380,49 @@ as $$
 #variable_conflict use_column
 declare
   words constant text[] := string_to_array(topic, '.');
-  ending constant integer := cardinality(words) + 1;
+  past_end constant integer := cardinality(words) + 1;
 begin
   return query
-  with recursive way (begun, place) as (
+  with recursive trie (prefix, next_word) as (
     select '' collate "C", 1
     union
-    select n.begun, n.place
-    from way w
+    select n.prefix, n.next_word
+    from trie w
     cross join lateral (
       values
-        (w.begun || words[w.place] collate "C" || '.', w.place + 1),
-        (w.begun || '*.', w.place + 1),
-        (w.begun || '#.', w.place),
-        (case when right(w.begun, 2) = '#.' then w.begun end, w.place + 1)
-    ) n (begun, place)
-    where n.place <= ending
+        (w.prefix || words[w.next_word] collate "C" || '.', w.next_word + 1),
+        (w.prefix || '*.', w.next_word + 1),
+        (w.prefix || '#.', w.next_word),
+        (case when right(w.prefix, 2) = '#.' then w.prefix end, w.next_word + 1)
+    ) n (prefix, next_word)
+    where n.next_word <= past_end
       and exists (
         select from subscription s
-        where s.pattern || '.' >= n.begun and s.pattern || '.' < left(n.begun, -1) || '/'
+        where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
         order by s.pattern || '.'
         offset 0)
   )
   select s.queue_id, s.pattern
-  from way w
+  from trie w
   cross join lateral (
-    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.begun offset 0
+    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.prefix offset 0
   ) s
-  where w.place = ending;
+  where w.next_word = past_end;
 end
 $$;
 
-comment on function _routes is 'The subscriptions whose pattern the topic matches. Private.';
+comment on function _routes is 'Returns the subscriptions whose pattern matches a topic. Private.';
 
--- publish: puts a job into each queue that has subscribed to a topic, in the caller's transaction:
--- into all of them or, if that rolls back, into none.
+-- publish: adds a job to every queue subscribed to a topic, in the caller's transaction.
 --
--- Locks:  as enqueue, queue by queue in the order of their ids.
--- Raises: as enqueue, before anything is inserted; 22023 for a bad topic; JQ004 if `strict` and
---         nobody listens.
--- Notes:  Who listens is looked up once, and the usual call makes all jobs in one statement. A
---         queue that is dropped meanwhile gets its job all the same, as from enqueue, and sweep
---         puts it among the dead. With a dedup_key, or where a queue has a policy, enqueue has to
---         decide, queue by queue; while one is waited for, another may be dropped: then all is
---         undone and routed again. That costs a subtransaction.
+-- Locks:  as enqueue, in queue id order.
+-- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
+--         queue is subscribed.
+-- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
+--         still receives its job, which sweep later moves to dead_job.
+--         A dedup_key or a queue policy requires one enqueue per queue. A queue may be dropped
+--         while an earlier one blocks, so these calls run in a subtransaction, which is then rolled
+--         back before the topic is routed again.
 create or replace function publish(
   topic text,
   payload jsonb default '{}',
@@ -8350,14 +8470,14 @@ begin
       from queue q
       where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
       order by q.id);
-    -- What the strictest accepts all do; and a fault is one even if nobody listens.
+    -- Validate against the smallest max_payload, and even if no queue is subscribed.
     select * into target from unnest(targets) t order by t.max_payload limit 1;
     perform _check_job(target, payload, headers, priority, delay, run_at);
     if strict and cardinality(targets) = 0 then
       raise exception 'no queue has subscribed to the topic'
         using errcode = 'JQ004',
           detail = format('topic "%s"', topic),
-          hint = 'Let one subscribe, or publish without strict.';
+          hint = 'Subscribe a queue, or publish without strict.';
     end if;
     exit when dedup_key is null
       and not exists (select from unnest(targets) t where t.policy <> 'standard');
@@ -8371,26 +8491,27 @@ begin
       from unnest(targets) t;
       return cardinality(targets)::bigint;
     exception when sqlstate 'JQ001' then
-      -- Dropped meanwhile.
+      -- A queue was dropped concurrently. Route again.
     end;
   end loop;
 
   foreach target in array targets loop
-    lane := (target.id << 16) + priority + 32768;
+    lane := _lane_id(target.id, priority);
     clock := _register_producer(lane);
     if priority <> 0 or group_key is not null then
       perform _add_lane(lane, ordered => group_key is not null);
     end if;
   end loop;
-  run_at := case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
+  run_at := case when delay is null then greatest(clock, run_at)
+    else clock + _fixed_interval(delay) end;
   insert into job (
     lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
     headers, payload
   )
-  select (t.id << 16) + priority + 32768, run_at, clock, t.version,
-    case when group_key is not null then 0 end,
-    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
-    headers, payload
+  select _lane_id(t.id, priority), run_at, clock, t.version,
+    case when group_key is not null then _turn_queued() end,
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in),
+    t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
     perform _notify_if_idle(t.id) from unnest(targets) t;
@@ -8400,19 +8521,19 @@ end
 $$;
 
 comment on function publish is
-  'Puts a job into each queue that has a subscription matching the topic, one however many match, '
-  'all in the caller''s transaction. Answers how many queues have it: 0 if nobody listens, or '
-  'JQ004 with strict. The headers get {"topic": topic} unless they have that key. A dedup_key '
-  'counts in each queue for itself, as in enqueue; one that holds it already is counted too. '
-  'Where a queue has a policy, this goes before group_key, and singleton before dedup_mode. '
-  'Attempts and retries are those of each queue. Errors: as enqueue, JQ004, 22023.';
+  'Adds one job to every queue with a subscription that matches the topic, in the caller''s '
+  'transaction. Returns the number of matching queues; if there is none, returns 0, or raises '
+  'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
+  'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
+  'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
+  'its own attempt and retry settings. Errors: as enqueue, JQ004, 22023.';
 
--- subscribe: lets a queue have a job for everything that is published under matching topics.
+-- subscribe: subscribes a queue to the topics that match a pattern.
 --
--- Locks:  as _lock_queue_table; the queue's row, so that an old snapshot cannot subscribe a queue that
---         is gone.
--- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern; 40001 above READ COMMITTED if
---         another transaction has just changed the queue or its subscriptions.
+-- Locks:  as _lock_queue_table; the queue's row, so that a transaction with an old snapshot cannot
+--         subscribe a dropped queue.
+-- Raises: JQ001 no such queue; 22023 for nulls or an invalid pattern; 40001 above READ COMMITTED if
+--         the queue or its subscriptions changed after the snapshot.
 create or replace function subscribe(pattern text, queue text)
 returns boolean
 language plpgsql
@@ -8436,12 +8557,12 @@ end
 $$;
 
 comment on function subscribe is
-  'Lets a queue have a job for everything that is published under a topic that matches the '
-  'pattern. Words as in a topic, with dots between; * stands for exactly one word, # for any '
-  'number of them, none included. Answers false if the queue had this pattern already. Errors: '
-  'JQ001, 22023; 40001 above READ COMMITTED if another transaction has just changed the queue.';
+  'Subscribes a queue to the topics that match a pattern. A pattern consists of words separated by '
+  'dots; * matches exactly one word and # matches zero or more. Returns false if the subscription '
+  'already exists. Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction '
+  'changed the queue.';
 
--- test_routing: which queues would get a job published under a topic, and by which patterns.
+-- test_routing: returns the subscriptions that match a topic.
 --
 -- Locks:  none.
 -- Raises: 22023 for a bad topic.
@@ -8464,14 +8585,13 @@ end
 $$;
 
 comment on function test_routing is
-  'Which queues would get a job published under the topic, and by which patterns: one row for '
-  'each (queue, pattern). Publishes nothing. Errors: 22023.';
+  'Returns the queue and pattern of each subscription that matches the topic, without publishing '
+  'anything. Errors: 22023.';
 
--- unsubscribe: takes a pattern back from a queue.
+-- unsubscribe: deletes a subscription.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern.
--- Notes:  Jobs that the queue has already stay.
 create or replace function unsubscribe(pattern text, queue text)
 returns boolean
 language plpgsql
@@ -8493,15 +8613,16 @@ end
 $$;
 
 comment on function unsubscribe is
-  'Takes a pattern back from a queue, word for word as it was given to subscribe; jobs that are '
-  'there stay. Answers false if the queue had it not. Errors: JQ001, 22023.';
+  'Deletes a subscription. pattern must be exactly as it was passed to subscribe. Existing jobs '
+  'are not affected. Returns false if there was no such subscription. Errors: JQ001, 22023.';
 
--- _dead_tree_ids: dead jobs, and all that belong to their trees as far as these are dead: from the
--- highest dead ancestor down. The given ones come first.
+-- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
+-- at the highest dead ancestor.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Without orphans those are left out whose tree hangs from a job that is gone.
+-- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
+--         omitted if its top job has a parent that no longer exists.
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -8515,14 +8636,14 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  family bigint[];
+  members bigint[];
 begin
   if not exists (
     select from dead_job d where d.id = any (ids) and num_nonnulls(d.linked, d.parent_id) > 0)
   then
     return ids;
   end if;
-  family := array(
+  members := array(
     with recursive up (id, parent_id) as (
       select d.id, d.parent_id from dead_job d where d.id = any (ids)
       union
@@ -8546,64 +8667,21 @@ begin
       cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
     )
     select d.id from down d order by d.id);
-  return case when orphans then ids || array(select unnest(family) except select unnest(ids))
-    else family end;
+  return case when orphans then ids || array(select unnest(members) except select unnest(ids))
+    else members end;
 end
 $$;
 
-comment on function _dead_tree_ids is 'Dead jobs and what is dead of their trees. Private.';
+comment on function _dead_tree_ids is
+  'Returns the given dead jobs and the dead members of their trees. Private.';
 
--- _enqueue_dead_letter: puts the job that a dead letter tells of into its queue again, into its group's line.
+-- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
--- Locks:  as _register_producer.
--- Raises: nothing: the letter has been checked (_check_dead_letter).
--- Notes:  As with redrive, whom a policy would turn away comes in, and waits in the group.
-create or replace function _enqueue_dead_letter(
-  target queue,
-  payload jsonb,
-  headers jsonb,
-  group_key text
-)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  lane constant bigint := (target.id << 16) + 32768;
-  clock constant timestamptz := _register_producer(lane);
-  job_id bigint;
-begin
-  if target.policy not in ('standard', 'short') then
-    group_key := coalesce(group_key, '');
-  end if;
-  if group_key is not null then
-    perform _add_lane(lane, ordered => true);
-  end if;
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, expires_at, keep_done, group_key, headers, payload
-  )
-  values (
-    lane, clock, clock, target.version, case when group_key is not null then 0 end,
-    clock + target.expires_in, target.keep_done, group_key, headers, payload
-  )
-  returning id into job_id;
-  perform _notify_if_idle(target.id);
-  return job_id;
-end
-$$;
-
-comment on function _enqueue_dead_letter is 'Makes a new job of a dead letter; answers its id. Private.';
-
--- _lock_dead_jobs: the dead jobs that redrive and discard_dead are about, locked.
---
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them.
+-- Locks:  rows of dead_job in id order; for a whole queue, skips locked rows.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
 --         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
--- Notes:  A dropped queue can be named too, as long as no other has its name: its dead are still
---         there to be discarded.
---         Those that died in one instant come in no order: sorting them by id read all of them.
+-- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
+--         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
 language plpgsql
@@ -8620,16 +8698,17 @@ declare
   missing bigint;
 begin
   if num_nonnulls(dead_ids, queue) <> 1 then
-    raise exception 'give either dead_ids or queue' using errcode = '22023';
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
   end if;
   if exists (select from unnest(dead_ids) u (id) where u.id is null) then
-    raise exception 'dead_ids must not hold nulls' using errcode = '22023';
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
   end if;
   if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   if n is not null and queue is null then
-    raise exception 'n is for a whole queue' using errcode = '22023';
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
   end if;
   if queue is not null then
     select q.id into target
@@ -8660,19 +8739,19 @@ begin
     raise exception 'no such dead job'
       using errcode = 'JQ003',
         detail = format('job %s', missing),
-        hint = 'It never died, or was redriven, discarded or purged meanwhile. Nothing was done.';
+        hint = 'The job may have been redriven, discarded or purged. No job was changed.';
   end if;
   return ids;
 end
 $$;
 
 comment on function _lock_dead_jobs is
-  'Ids of the named dead jobs, or of the first n of a queue, locked, ascending. Private.';
+  'Locks the given dead jobs, or the oldest n of a queue, and returns sorted ids. Private.';
 
--- _lock_dead_trees: dead jobs of a queue that are locked already, with their families, ascending;
--- without those that cannot come back whole.
+-- _lock_dead_trees: extends locked dead jobs to their whole trees and returns sorted ids. Omits
+-- trees that cannot be redriven completely.
 --
--- Locks:  the dead rows, skipping those that others hold: they are redriving the same tree.
+-- Locks:  rows of dead_job, skipping those that a concurrent redrive has locked.
 -- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
@@ -8685,14 +8764,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  family constant bigint[] := _dead_tree_ids(ids, orphans => false);
+  members constant bigint[] := _dead_tree_ids(ids, orphans => false);
   locked bigint[];
 begin
-  if family = ids then
+  if members = ids then
     return ids;
   end if;
   locked := array(
-    select d.id from dead_job d where d.id = any (family) order by d.id for update skip locked);
+    select d.id from dead_job d where d.id = any (members) order by d.id for update skip locked);
   return array(
     select d.id
     from dead_job d
@@ -8700,14 +8779,15 @@ begin
       and coalesce(d.tree_id, d.id) <> all (array(
         select coalesce(x.tree_id, x.id)
         from dead_job x
-        where x.id = any (array(select unnest(family) except select unnest(locked)))))
+        where x.id = any (array(select unnest(members) except select unnest(locked)))))
     order by d.id);
 end
 $$;
 
-comment on function _lock_dead_trees is 'Dead jobs with their families, if all can be had. Private.';
+comment on function _lock_dead_trees is
+  'Extends locked dead jobs to their whole trees and returns sorted ids. Private.';
 
--- blocked_groups: the groups that wait because one of their jobs died.
+-- blocked_groups: returns the dead jobs that block their group.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8734,16 +8814,13 @@ end
 $$;
 
 comment on function blocked_groups is
-  'Dead jobs that block their group (dead_group ''block''): (queue, group_key, job_id, error, '
-  'dead_at), by queue and group. unblock_group, redrive or discard_dead lets the group go on.';
+  'Returns the dead jobs that block their group (dead_group ''block''), sorted by queue and group. '
+  'Use unblock_group, redrive or discard_dead to unblock a group.';
 
--- discard_dead: removes dead jobs for good.
+-- discard_dead: deletes dead jobs and unblocks their groups.
 --
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. As
---         _unpark_group_jobs.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0
---         and n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
--- Notes:  All or none. A group that one of them blocked goes on.
+-- Locks:  as _lock_dead_jobs and _unpark_group_jobs.
+-- Raises: as _lock_dead_jobs.
 create or replace function discard_dead(
   dead_ids bigint[] default null,
   queue text default null,
@@ -8761,38 +8838,36 @@ set jit = off
 as $$
 declare
   ids constant bigint[] := _lock_dead_jobs(dead_ids, queue, n);
-  ends loose_end[];
+  items loose_end[];
 begin
   perform _check_caller('discard_dead');
   with removed as (
-    delete from dead_job d where d.id = any (ids) returning d.id, d.queue_id, d.group_key, d.blocks
+    delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
   )
-  select array_agg(row(r.id, r.queue_id, null, r.group_key, true)::loose_end)
-  into ends
+  select array_agg(_slot_item(r.queue_id, r.group_key))
+  into items
   from removed r
   where r.blocks;
-  perform _unpark_group_jobs(ends);
+  perform _unpark_group_jobs(items);
   perform _delete_links(ids);
   return cardinality(ids)::bigint;
 end
 $$;
 
 comment on function discard_dead is
-  'Removes dead jobs for good: those named, or the n (null: all) of a queue that died first. All '
-  'or none. Answers how many. Errors: JQ001, JQ003, 22023.';
+  'Permanently deletes the given dead jobs, or the oldest n dead jobs of a queue (all if n is '
+  'null). The call is atomic. Returns the number deleted. Errors: JQ001, JQ003, 22023.';
 
--- redrive: brings dead jobs back to life, under their old ids, with all their attempts before them.
+-- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. A
---         producer's locks in their lanes (_register_producer). As _restore_links.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0, n
---         without a queue and dry_run null; JQ001 no such queue, or the queue of a job is gone;
---         JQ003 if one of dead_ids is not dead, or its parent has ended.
--- Notes:  All or none. A tree comes back whole, as far as it is dead, whichever member is named; of
---         a whole queue only trees whose parent has not ended. The token goes on from where it was,
---         so a worker that still holds the old lease stays locked out. The dedup key is dropped:
---         somebody else may hold it by now. Expiry counts anew from now. In its group a job has its
---         old place in the line.
+-- Locks:  as _lock_dead_jobs, _register_producer and _restore_links.
+-- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
+--         if a job's parent has ended.
+-- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
+--         redriven, trees whose parent has ended are skipped.
+--         A job keeps its token, so a worker with the old lease remains fenced out, and its
+--         position in its group. It loses its dedup key, which another job may now hold. Expiry
+--         restarts from now.
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -8813,7 +8888,7 @@ as $$
 declare
   wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
   ids bigint[];
-  id_in_question bigint;
+  orphan_id bigint;
   lane bigint;
   ordered boolean;
   linked boolean;
@@ -8827,21 +8902,21 @@ begin
   if queue is not null then
     ids := _lock_dead_trees(ids);
   end if;
-  select x.id into id_in_question
+  select x.id into orphan_id
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
   where not exists (select from queue q where q.id = x.queue_id and q.current)
   order by x.id
   limit 1;
   if found then
-    raise exception 'the queue of a job is gone'
+    raise exception 'cannot redrive a job whose queue was dropped'
       using errcode = 'JQ001',
-        detail = format('job %s', id_in_question),
+        detail = format('job %s', orphan_id),
         hint = 'Discard it, or enqueue its payload into another queue.';
   end if;
 
   if not dry_run then
     for lane, ordered, linked in
-      select (d.queue_id << 16) + d.priority + 32768, bool_or(d.group_key is not null),
+      select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
         coalesce(bool_or(d.linked), false)
       from dead_job d where d.id = any (ids) group by 1 order by 1
     loop
@@ -8861,9 +8936,10 @@ begin
       retry_max_delay, retry_jitter, headers, payload
     )
     overriding system value
-    select r.id, (r.queue_id << 16) + r.priority + 32768, stamp,
+    select r.id, _lane_id(r.queue_id, r.priority), stamp,
       case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then 2 end, r.group_key is not null, r.token, 0, r.error,
+      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null,
+      r.token, 0, r.error,
       stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
       coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
       r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
@@ -8885,21 +8961,19 @@ end
 $$;
 
 comment on function redrive is
-  'Brings dead jobs back: those named, or the n (null: all) of a queue that died first. Same ids, '
-  'all attempts anew, redrives raised by one, dedup key dropped. All or none; with dry_run '
-  'nothing changes. Answers one row per job: (ordinal from 1, job_id, outcome ''redriven''). '
-  'Errors: JQ001, JQ003, 22023.';
+  'Requeues the given dead jobs, or the oldest n dead jobs of a queue (all if n is null). Each job '
+  'keeps its id, restarts its attempts, increments redrives and loses its dedup key. The call is '
+  'atomic; with dry_run it changes nothing. Returns one row per job: ordinal (from 1), job_id and '
+  'the outcome ''redriven''. Errors: JQ001, JQ003, 22023.';
 
--- redrive_queue: replays the dead letters that wait in a dead letter queue: each becomes a new job
--- in the queue in which it died.
+-- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the letters, skipping those that others hold; as enqueue in the queues of origin, and as
---         _record_link_outcome for letters that others wait for.
+-- Locks:  the dead letters, skipping locked rows; as _enqueue_job and _clean_up_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
--- Notes:  All or none. Takes letters that are ready, in run order. Jobs that are no letters are
---         left alone. Payload and headers come back, with the queue's settings of today; the old
---         job's own settings, priority and dedup key are not in the letter. The letter is removed,
---         even where its queue keeps history.
+-- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
+--         original payload, headers and group, and the queue's current settings; a dead letter does
+--         not store job options, priority or dedup key. The dead letter leaves no history.
+--         As in redrive, a queue policy does not reject the job, which waits in its group instead.
 create or replace function redrive_queue(
   dead_letter_queue text,
   n integer default null,
@@ -8920,6 +8994,8 @@ declare
   target constant queue := _find_queue(dead_letter_queue);
   clock constant timestamptz := _now();
   letter record;
+  origin queue;
+  group_key text;
   payload jsonb;
   headers jsonb;
   linked boolean;
@@ -8929,7 +9005,8 @@ begin
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
   if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   ordinal := 0;
   for letter in
@@ -8937,7 +9014,7 @@ begin
     from (
       select distinct l.id
       from lane l
-      where l.id between target.id << 16 and (target.id << 16) + 65535
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
       order by l.id desc
     ) lane
     cross join lateral (
@@ -8966,10 +9043,12 @@ begin
     if not dry_run then
       delete from job j where j.id = letter.id returning j.linked into linked;
       if linked or _pending_link_flags() is not null then
-        perform _delete_links(array[letter.id]);
-        perform _record_link_outcome(array[letter.id], 'acked');
+        perform _clean_up_jobs('acked', null, array[letter.id], array[letter.id]);
       end if;
-      job_id := _enqueue_dead_letter(_find_queue(queue), payload, headers, letter.payload ->> 'group_key');
+      origin := _find_queue(queue);
+      group_key := coalesce(
+        letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+      job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
     end if;
     return next;
   end loop;
@@ -8977,17 +9056,17 @@ end
 $$;
 
 comment on function redrive_queue is
-  'Replays the first n (null: all) ready dead letters of a dead letter queue, all or none: each '
-  'becomes a new job in the queue that it names. With dry_run nothing changes. Answers one row '
-  'per letter: (ordinal from 1, letter_id, queue, job_id of the new job, null in a dry run). '
-  'Errors: JQ001, JQ007, 22023, DETAIL naming the letter that cannot be replayed.';
+  'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
+  'a new job in its original queue. The call is atomic; with dry_run it changes nothing. Returns '
+  'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
+  'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';
 
--- unblock_group: lets a group go on whose dead job blocks it.
+-- unblock_group: unblocks a group that is blocked by dead jobs.
 --
 -- Locks:  the dead rows; as _unpark_group_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls.
--- Notes:  The dead jobs stay among the dead. To run one of them again instead, redrive it: it comes
---         before those that wait. discard_dead lets the group go on, too.
+-- Notes:  redrive and discard_dead also unblock the group. A redriven job runs before the waiting
+--         jobs.
 create or replace function unblock_group(queue text, group_key text)
 returns bigint
 language plpgsql
@@ -9013,7 +9092,7 @@ begin
   get diagnostics unblocked = row_count;
   if unblocked > 0 then
     perform _unpark_group_jobs(array(
-      select row(0, target.id, null, unblock_group.group_key, true)::loose_end
+      select _slot_item(target.id, unblock_group.group_key)
       from generate_series(1, target.group_limit)));
   end if;
   return unblocked;
@@ -9021,19 +9100,20 @@ end
 $$;
 
 comment on function unblock_group is
-  'Lets a group go on that dead jobs block (dead_group ''block''); they stay among the dead. '
-  'Answers how many blocked it, 0 if none did. Errors: JQ001, 22023.';
+  'Unblocks a group that is blocked by dead jobs (dead_group ''block''). The jobs remain dead. '
+  'Returns the number of jobs that blocked the group. Errors: JQ001, 22023.';
 
--- _cancel_subtree: ends a job and all its descendants, whether they run or not, and answers how
--- many; null, and nothing is done, if it has any and must not.
+-- _cancel_subtree: cancels a job and its descendants, and returns the count. Returns null and
+-- changes nothing if there are descendants and cascade is false.
 --
--- Locks:  their rows, all at once; as _finish_jobs.
+-- Locks:  all their rows; as _finish_jobs.
 -- Raises: nothing.
--- Notes:  Looks again once it has the locks: until then children may come.
---         Others lock the jobs of a tree in their own order. So it takes at once all that do not
---         run, before a claim can have them, and waits for those that run only for a moment, less
---         than it takes to notice a deadlock. Then it lets go of all, and tries again. After two
---         seconds it waits as everybody does: two callers may each hold what the other one needs.
+-- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
+--         1. Lock the jobs that are not running, before a claim can take them.
+--         2. Wait for the others for less than the deadlock timeout. On a timeout, release all
+--            locks and start again. After two seconds, wait normally, because two callers may each
+--            hold an earlier lock that the other needs.
+--         3. Read the subtree again, because children can be added until their parent is locked.
 create or replace function _cancel_subtree(job_id bigint, cascade boolean)
 returns bigint
 language plpgsql
@@ -9046,45 +9126,45 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  patience constant text := current_setting('lock_timeout');
-  hurry_until constant timestamptz := clock_timestamp()
-    + least(nullif(patience::interval, '0'), interval '2 seconds');
-  hurries boolean;
-  family bigint[];
+  caller_timeout constant text := current_setting('lock_timeout');
+  retry_until constant timestamptz := clock_timestamp()
+    + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
+  may_retry boolean;
+  subtree bigint[];
   ended job[];
 begin
   loop
-    hurries := clock_timestamp() < hurry_until;
+    may_retry := clock_timestamp() < retry_until;
     begin
-      if hurries then
+      if may_retry then
         perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
       end if;
-      family := _subtree_ids(array[_cancel_subtree.job_id]);
+      subtree := _subtree_ids(array[_cancel_subtree.job_id]);
       loop
-        if cardinality(family) > 1 and not cascade then
-          perform set_config('lock_timeout', patience, true);
+        if cardinality(subtree) > 1 and not cascade then
+          perform set_config('lock_timeout', caller_timeout, true);
           return null;
         end if;
         perform from job j
-        where j.id = any (family) and j.lease_until is null
+        where j.id = any (subtree) and j.lease_until is null
         for update skip locked;
         perform
-        from unnest(family) u (id)
+        from unnest(subtree) u (id)
         cross join lateral (select from job j where j.id = u.id for update) locked;
         exit when not exists (
-          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(family));
-        family := _subtree_ids(array[_cancel_subtree.job_id]);
+          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(subtree));
+        subtree := _subtree_ids(array[_cancel_subtree.job_id]);
       end loop;
-      perform set_config('lock_timeout', patience, true);
+      perform set_config('lock_timeout', caller_timeout, true);
       exit;
     exception when lock_not_available then
-      if not hurries then
+      if not may_retry then
         raise;
       end if;
     end;
   end loop;
   with removed as (
-    delete from job j where j.id = any (family) returning j
+    delete from job j where j.id = any (subtree) returning j
   )
   select array_agg(r.j) into ended from removed r;
   if ended is null then
@@ -9096,15 +9176,14 @@ end
 $$;
 
 comment on function _cancel_subtree is
-  'Cancels a job and its descendants; answers how many, null if it must not. Private.';
+  'Cancels a job and its descendants, and returns the count. Private.';
 
--- _merge_queue_settings: the settings of a queue, made from given ones, from those before, and from the
--- defaults.
+-- _merge_queue_settings: applies and validates changes to the settings of a queue.
 --
 -- Locks:  none; callers hold _lock_queue_table.
--- Raises: 22023 for bad values and unknown settings in reset; JQ001 no such dead letter queue;
---         JQ004 dead letters would go round in a circle.
--- Notes:  The one place that knows the defaults. before is null for a new queue.
+-- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
+--         would form a cycle.
+-- Notes:  A null argument keeps the value that _reset_queue_settings returns.
 create or replace function _merge_queue_settings(
   before queue,
   max_attempts integer,
@@ -9134,8 +9213,7 @@ stable
 set search_path from current
 as $$
 declare
-  s queue := before;
-  unknown text;
+  s queue;
 begin
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
@@ -9145,82 +9223,11 @@ begin
     raise exception 'max_payload is out of range'
       using errcode = '22023',
         detail = format('max_payload = %s', max_payload),
-        hint = 'It is 1 to 268435455 bytes, the most a jsonb value holds.';
+        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
   end if;
   perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
-  select r into unknown
-  from unnest(reset) r
-  where r is null or r not in (
-    'max_attempts', 'visibility_timeout', 'retry_backoff', 'retry_factor', 'retry_delay',
-    'retry_max_delay', 'retry_jitter', 'expires_in', 'keep_done', 'keep_dead',
-    'dead_letter_queue', 'policy', 'max_running', 'rate_limit', 'rate_interval', 'group_limit',
-    'dead_group', 'notify', 'max_payload')
-  limit 1;
-  if found then
-    raise exception 'no such setting'
-      using errcode = '22023',
-        detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
-  end if;
 
-  if s.id is null or 'max_attempts' = any (reset) then
-    s.max_attempts := 5;
-  end if;
-  if s.id is null or 'visibility_timeout' = any (reset) then
-    s.visibility_timeout := '30 s';
-  end if;
-  if s.id is null or 'retry_backoff' = any (reset) then
-    s.retry_backoff := 'exponential';
-  end if;
-  if s.id is null or 'retry_factor' = any (reset) then
-    s.retry_factor := 2;
-  end if;
-  if s.id is null or 'retry_delay' = any (reset) then
-    s.retry_delay := '500 ms';
-  end if;
-  if s.id is null or 'retry_max_delay' = any (reset) then
-    s.retry_max_delay := '5 min';
-  end if;
-  if s.id is null or 'retry_jitter' = any (reset) then
-    s.retry_jitter := '[0.8,1.2]';
-  end if;
-  if 'expires_in' = any (reset) then
-    s.expires_in := null;
-  end if;
-  if 'keep_done' = any (reset) then
-    s.keep_done := null;
-  end if;
-  if s.id is null or 'keep_dead' = any (reset) then
-    s.keep_dead := '336 hours';
-  end if;
-  if 'dead_letter_queue' = any (reset) then
-    s.dead_letter_queue_id := null;
-  end if;
-  if s.id is null or 'policy' = any (reset) then
-    s.policy := 'standard';
-  end if;
-  if 'max_running' = any (reset) then
-    s.max_running := null;
-  end if;
-  if 'rate_limit' = any (reset) then
-    s.rate_limit := null;
-  end if;
-  if s.id is null or 'rate_interval' = any (reset) then
-    s.rate_interval := '1 s';
-  end if;
-  if s.id is null or 'group_limit' = any (reset) then
-    s.group_limit := 1;
-  end if;
-  if s.id is null or 'dead_group' = any (reset) then
-    s.dead_group := 'skip';
-  end if;
-  if s.id is null or 'notify' = any (reset) then
-    s.notify := true;
-  end if;
-  if s.id is null or 'max_payload' = any (reset) then
-    s.max_payload := 1048576;
-  end if;
-
+  s := _reset_queue_settings(before, reset);
   s.max_attempts := coalesce(max_attempts, s.max_attempts);
   s.visibility_timeout := coalesce(_fixed_interval(visibility_timeout), s.visibility_timeout);
   s.retry_backoff := coalesce(retry_backoff, s.retry_backoff);
@@ -9243,45 +9250,43 @@ begin
   if dead_letter_queue is not null then
     s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
     if exists (
-      with recursive way (id) as (
+      with recursive chain (id) as (
         select s.dead_letter_queue_id
         union
-        select q.dead_letter_queue_id from way w join queue q on q.id = w.id and q.current
+        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
       )
-      select from way w where w.id = s.id)
+      select from chain w where w.id = s.id)
     then
-      raise exception 'dead letters would go round in a circle'
+      raise exception 'dead_letter_queue would create a cycle'
         using errcode = 'JQ004',
           detail = format('dead_letter_queue "%s"', dead_letter_queue),
-          hint = 'Name a queue whose own dead letters do not come back to this one.';
+          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
     end if;
   end if;
-  if s.group_limit > 1 and s.policy not in ('standard', 'short') then
-    raise exception 'the policy lets one job of a key run'
+  if s.group_limit > 1 and _policy_serializes(s.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
       using errcode = '22023',
-        detail = format('policy = "%s", group_limit = %s', s.policy, s.group_limit),
-        hint = 'Reset one of the two.';
+        detail = format('group_limit = %s', s.group_limit),
+        hint = 'Reset policy or group_limit.';
   end if;
   if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
-    raise exception 'dead letters cannot block a group'
+    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
       using errcode = '22023',
-        detail = 'dead_group = "block", with a dead_letter_queue',
-        hint = 'Reset one of the two: only what stays among the dead blocks.';
+        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
   end if;
   return s;
 end
 $$;
 
 comment on function _merge_queue_settings is
-  'Settings of a queue after a change: what is given, else the default where reset names it or '
-  'the queue is new, else what was before. Private.';
+  'Applies and validates changes to the settings of a queue. Private.';
 
--- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
--- wanted.
+-- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
+-- are deleted only if `running` is true.
 --
--- Locks:  the rows, in the order of _subtree_ids; as _release_keys_and_slots, _delete_links and _record_link_outcome.
+-- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
 -- Raises: nothing.
--- Notes:  Their children elsewhere go on, as jobs without a parent.
+-- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
 returns bigint
 language plpgsql
@@ -9294,46 +9299,97 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  gone bigint[];
+  ids bigint[];
   linked bigint[];
-  ends loose_end[];
+  items loose_end[];
 begin
   with removed as (
     delete from job j
     where j.id = any (array(
       select x.id
       from job x
-      where x.lane_id between _remove_jobs.queue_id << 16 and (_remove_jobs.queue_id << 16) + 65535
+      where x.lane_id between _first_lane(_remove_jobs.queue_id)
+          and _last_lane(_remove_jobs.queue_id)
         and x.lane_id > 0
         and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = 4 then -x.id end nulls first, x.id
+      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
       for update
     ))
     returning j.id, j.linked,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )
   select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
-    array_agg(r.loose) filter (where (r.loose).job_id > 0)
-  into gone, linked, ends
+    array_agg(r.item) filter (where (r.item).job_id > 0)
+  into ids, linked, items
   from removed r;
-  perform _release_keys_and_slots(ends, undone => true);
-  perform _delete_links(linked);
-  perform _record_link_outcome(gone, 'cancelled');
-  return coalesce(cardinality(gone), 0)::bigint;
+  perform _clean_up_jobs('cancelled', items, linked, ids);
+  return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
 
-comment on function _remove_jobs is 'Removes the jobs of a queue; answers how many. Private.';
+comment on function _remove_jobs is
+  'Deletes the jobs of a queue without history, and returns the count. Private.';
 
--- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
+-- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
+-- new queue, which gets all defaults.
+--
+-- Locks:  none.
+-- Raises: 22023 for an unknown name.
+create or replace function _reset_queue_settings(settings queue, reset text[])
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  defaults constant jsonb := '{
+    "max_attempts": 5,
+    "visibility_timeout": "30 s",
+    "retry_backoff": "exponential",
+    "retry_factor": 2,
+    "retry_delay": "500 ms",
+    "retry_max_delay": "5 min",
+    "retry_jitter": "[0.8,1.2]",
+    "expires_in": null,
+    "keep_done": null,
+    "keep_dead": "336 hours",
+    "dead_letter_queue": null,
+    "policy": "standard",
+    "max_running": null,
+    "rate_limit": null,
+    "rate_interval": "1 s",
+    "group_limit": 1,
+    "dead_group": "skip",
+    "notify": true,
+    "max_payload": 1048576
+  }'::jsonb;
+  unknown text;
+begin
+  select r into unknown from unnest(reset) r where r is null or not defaults ? r limit 1;
+  if found then
+    raise exception 'no such setting'
+      using errcode = '22023',
+        detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use the names of alter_queue''s arguments.';
+  end if;
+  if 'dead_letter_queue' = any (reset) then
+    settings.dead_letter_queue_id := null;
+  end if;
+  return jsonb_populate_record(settings, (
+    select jsonb_object_agg(d.key, d.value)
+    from jsonb_each(defaults) d
+    where settings.id is null or d.key = any (reset)));
+end
+$$;
+
+comment on function _reset_queue_settings is
+  'Restores the named settings to their defaults. Private.';
+
+-- alter_queue: changes the settings of a queue by adding a new version of them.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
---         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
---         the transaction is not READ COMMITTED.
--- Notes:  Null leaves a setting as it is; reset names those that go back to their default. Jobs
---         keep the settings they were enqueued under, but notify, keep_dead and dead_letter_queue
---         are the queue's own and hold at once.
+-- Raises: JQ001 no such queue; as _merge_queue_settings; JQ005 unknown option; 25001 if
+--         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
   queue text,
   max_attempts integer default null,
@@ -9367,51 +9423,52 @@ as $$
 #variable_conflict use_variable
 declare
   before queue;
-  made queue;
+  updated queue;
 begin
   perform _check_caller('alter_queue');
   perform _lock_queue_table(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_options(options);
-  made := _merge_queue_settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  updated := _merge_queue_settings(
+    before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, reset);
-  if made is not distinct from before then
+  if updated is not distinct from before then
     return false;
   end if;
   update queue q set current = false where q.version = before.version;
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*);
-  if (made.max_running, made.rate_limit, made.rate_interval)
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim counts anew.
-    delete from throttle t where t.queue_id = made.id;
+    -- The next claim recomputes the usage.
+    delete from throttle t where t.queue_id = updated.id;
   end if;
-  if made.group_limit > before.group_limit then
-    -- What is left over is for the housekeeping of claims.
-    perform _defer_group_unparks(made);
-    perform _retry_unparks(made.id, 1000);
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _defer_group_unparks(updated);
+    perform _retry_unparks(updated.id, 1000);
   end if;
   return true;
 end
 $$;
 
 comment on function alter_queue is
-  'Changes settings of a queue. Null leaves one as it is; reset names those to put back to their '
-  'default, as in reset => ''{expires_in}''. Live jobs keep the settings they have, except that '
-  'notify, keep_dead and dead_letter_queue hold at once. Settings as in create_queue. Answers '
-  'whether anything changed. Errors: JQ001, JQ004, JQ005, 22023; 25001 with a '
-  'dead_letter_queue above READ COMMITTED.';
+  'Changes the settings of a queue; see create_queue. A null argument leaves its setting '
+  'unchanged. reset lists settings to restore to their defaults, as in reset => ''{expires_in}''. '
+  'Existing jobs keep the settings they were enqueued with, but notify, keep_dead and '
+  'dead_letter_queue apply immediately. Returns whether anything changed. Errors: JQ001, JQ004, '
+  'JQ005, 22023; 25001 if dead_letter_queue is given above READ COMMITTED.';
 
--- cancel: ends a job that nobody wants any more, also while it runs.
+-- cancel: cancels a job, even if it is running.
 --
 -- Locks:  as _cancel_subtree.
 -- Raises: 22023 for nulls.
--- Notes:  A running handler learns it from its next heartbeat or ack: 'gone'. The job becomes
---         history if its queue keeps any. Looks again if a producer has just replaced it.
+-- Notes:  The job is recorded in history if its queue keeps any. The loop retries if a producer
+--         replaces the job concurrently.
 create or replace function cancel(job_id bigint, cascade boolean default false)
 returns text
 language plpgsql
@@ -9440,16 +9497,16 @@ end
 $$;
 
 comment on function cancel is
-  'Ends a job, whether it runs or not; a running handler is told ''gone'' by its next heartbeat '
-  'or ack. With cascade its descendants too. Answers ''cancelled'', ''has children'' (unfinished '
-  'ones, and no cascade: nothing is done), or ''gone'' if there is no such live job. Errors: '
-  '22023.';
+  'Cancels a job, and with cascade its descendants. If the job is running, its next heartbeat or '
+  'ack returns ''gone''. Returns ''cancelled'', ''gone'' if there is no such live job, or ''has '
+  'children'' without changing anything if it has unfinished children and cascade is false. '
+  'Errors: 22023.';
 
--- cancel_tree: ends a whole tree of jobs, whichever member of it is named.
+-- cancel_tree: cancels the whole tree that a job belongs to.
 --
 -- Locks:  as _cancel_subtree.
 -- Raises: 22023 for null.
--- Notes:  If the root is gone, what is left below the job itself ends.
+-- Notes:  If the root no longer exists, cancels the given job and its descendants.
 create or replace function cancel_tree(job_id bigint)
 returns bigint
 language plpgsql
@@ -9476,16 +9533,15 @@ end
 $$;
 
 comment on function cancel_tree is
-  'Ends all live jobs of the tree that the job belongs to, from its root, whether they run or not. '
-  'Answers how many; 0 if there is no such live job. Errors: 22023.';
+  'Cancels all live jobs, including running ones, in the tree that the job belongs to. Returns the '
+  'number cancelled, or 0 if there is no such live job. Errors: 22023.';
 
--- create_queue: makes a queue, unless one of that name is there already.
+-- create_queue: creates a queue if it does not exist.
 --
--- Locks:  as _lock_queue_table, if there is none.
--- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
---         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
--- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
---         deploy scripts may call this each time.
+-- Locks:  as _lock_queue_table, unless the queue exists.
+-- Raises: 22023 for an invalid name or setting; JQ001 no such dead-letter queue; JQ005 unknown
+--         option; 25001 if dead_letter_queue is given above READ COMMITTED.
+-- Notes:  An existing queue is left unchanged, so every deployment can repeat the call.
 create or replace function create_queue(
   queue text,
   max_attempts integer default null,
@@ -9517,12 +9573,13 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  made queue;
+  created queue;
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_options(options);
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  created := _merge_queue_settings(
+    null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, '{}');
@@ -9530,45 +9587,45 @@ begin
     return false;
   end if;
   perform _lock_queue_table(linking => dead_letter_queue is not null);
-  -- Again, now that a dead letter queue cannot go.
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.id := nextval(pg_get_serial_sequence('queue', 'id'));
-  made.current := true;
-  made.name := queue;
-  made.paused := false;
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*)
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
     return false;
   end if;
-  insert into lane (id) values ((made.id << 16) + 32768);
+  insert into lane (id) values (_lane_id(created.id));
   return true;
 end
 $$;
 
 comment on function create_queue is
-  'Makes a queue. Name: 1 to 100 bytes of ASCII letters, digits and _ - . : /, the '
-  'beginning "pgq." is reserved. Settings and defaults: max_attempts 5 runs, visibility_timeout '
-  '30 s, retry_backoff exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, '
-  'retry_jitter [0.8,1.2], expires_in none, keep_done 0 (no history of done jobs), keep_dead 14 '
-  'days, dead_letter_queue none (dead jobs go to dead_jobs), notify true, max_payload 1048576 '
-  'bytes. Answers true if made, false if it was there (left unchanged). Errors: 22023, JQ001, '
-  'JQ005; 25001 with a dead_letter_queue above READ COMMITTED.';
+  'Creates a queue. Returns false and changes nothing if it already exists. The name has 1 to 100 '
+  'ASCII letters, digits or the characters _ - . : / and must not start with "pgq.". The view '
+  'queues describes the settings. Defaults: max_attempts 5, visibility_timeout 30 s, retry_backoff '
+  'exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, retry_jitter [0.8,1.2], '
+  'expires_in none, keep_done 0 (no history), keep_dead 14 days, dead_letter_queue none (dead jobs '
+  'go to dead_jobs), policy standard, max_running none, rate_limit none, rate_interval 1 s, '
+  'group_limit 1, dead_group skip, notify true, max_payload 1048576 bytes. Errors: 22023, JQ001, '
+  'JQ005; 25001 if dead_letter_queue is given above READ COMMITTED.';
 
--- drop_queue: removes a queue, with force also its live jobs, running ones included.
+-- drop_queue: drops a queue, and with force its live jobs.
 --
 -- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
 --         _remove_jobs; then its rows of lane, mark, throttle and passed_over.
--- Raises: JQ001 no such queue; JQ004 it has jobs, or is the dead letter queue of another; 22023 for
---         nulls; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Dead and done jobs stay for as long as its settings said. What a producer commits that
---         was open meanwhile belongs to no queue any more: sweep puts it among the dead, reason
---         'queue dropped'. The old settings stay in table queue, for these rows.
+-- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
+--         for nulls; 25001 above READ COMMITTED.
+-- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
+--         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
+--         them.
 create or replace function drop_queue(queue text, force boolean default false)
 returns bigint
 language plpgsql
@@ -9593,19 +9650,19 @@ begin
   target := _find_queue(queue);
   select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
   if found then
-    raise exception 'the queue takes the dead letters of another'
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
       using errcode = 'JQ004',
-        detail = format('queue "%s", dead letters of "%s"', queue, other),
-        hint = 'Give that one another dead_letter_queue with alter_queue first.';
+        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
   end if;
   if not force and exists (
     select from job j
-    where j.lane_id between target.id << 16 and (target.id << 16) + 65535 and j.lane_id > 0)
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
   then
     raise exception 'the queue has jobs'
       using errcode = 'JQ004',
         detail = format('queue "%s"', queue),
-        hint = 'Let them finish, or drop it with force => true.';
+        hint = 'Wait for the jobs to finish, or use force => true.';
   end if;
   update queue q set current = false where q.version = target.version;
   delete from subscription s where s.queue_id = target.id;
@@ -9613,25 +9670,26 @@ begin
   if force then
     dropped := _remove_jobs(target.id, running => true);
   end if;
-  delete from lane l where l.id between target.id << 16 and (target.id << 16) + 65535;
+  delete from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
   delete from throttle t where t.queue_id = target.id;
   delete from passed_over p where p.queue_id = target.id;
-  delete from mark m where m.lane_id between target.id << 16 and (target.id << 16) + 65535;
+  delete from mark m where m.lane_id between _first_lane(target.id) and _last_lane(target.id);
   delete from mark m where m.lane_id = -target.id;
   return dropped;
 end
 $$;
 
 comment on function drop_queue is
-  'Removes a queue and its subscriptions. With force its live jobs go too, running ones included; '
-  'without, it must have none. Dead and done jobs stay for their time. Answers how many jobs went. '
-  'Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.';
+  'Drops a queue and its subscriptions. The queue must have no live jobs unless force is true, '
+  'which deletes them, including running ones. Dead and done jobs remain until their retention '
+  'ends. Returns the number of jobs deleted. Errors: JQ001, JQ004, 22023; 25001 above READ '
+  'COMMITTED.';
 
--- pause_children: holds the children of a job back until resume_children.
+-- pause_children: suspends the children of a job.
 --
 -- Locks:  as suspend, for each.
 -- Raises: 22023 for null.
--- Notes:  Children that run go on: a lease that runs out could not be swept otherwise.
+-- Notes:  Running children are not suspended, because sweeps could not find their expired leases.
 create or replace function pause_children(job_id bigint)
 returns bigint
 language plpgsql
@@ -9659,20 +9717,20 @@ begin
   where l.job_id = pause_children.job_id
     and l.child
     and j.lease_until is null
-    and (j.run_at < 'infinity' or j.turn > 2);
+    and (j.run_at < 'infinity' or _is_parked(j.turn));
   return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
 end
 $$;
 
 comment on function pause_children is
-  'Holds back the children of a job that do not run, until resume_children or resume. Answers how '
-  'many. Errors: 22023.';
+  'Suspends the children of a job that are not running, until resume_children or resume. Returns '
+  'the number suspended. Errors: 22023.';
 
--- pause_queue: claims of the queue find nothing from now on. Running jobs go on, enqueue works.
+-- pause_queue: stops claims from a queue until resume_queue.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Stored: it outlives restarts. A claim whose statement began earlier may still take jobs.
+-- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
 returns boolean
 language plpgsql
@@ -9692,15 +9750,15 @@ end
 $$;
 
 comment on function pause_queue is
-  'From now on claims of the queue find nothing; running jobs go on and enqueue works. Answers '
-  'false if it was paused already. Errors: JQ001, 22023.';
+  'Pauses a queue, so that claims return no jobs. Running jobs and enqueue are not affected. '
+  'Returns false if the queue was already paused. Errors: JQ001, 22023.';
 
--- promote: lets a scheduled or retrying job run now.
+-- promote: makes a scheduled job ready now.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
--- Notes:  Looks again if somebody has given the job another priority meanwhile, or replaced it: its
---         new run_at must be announced in the lane that it is in.
+-- Notes:  The loop retries if the job is reprioritized or replaced concurrently, because the
+--         transaction must be registered in the job's current lane.
 create or replace function promote(job_id bigint)
 returns text
 language plpgsql
@@ -9730,7 +9788,7 @@ begin
       and j.run_at < 'infinity'
       and j.run_at > stamp;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'promoted';
     end if;
     state := _job_state(job_id);
@@ -9740,16 +9798,15 @@ end
 $$;
 
 comment on function promote is
-  'Lets a job that waits for its run time, or for its retry, run now. Answers ''promoted'', or the '
-  'state that stood in the way: ''ready'', ''running'', ''suspended'', ''gone''. A job '
-  'whose lease ran out counts as running until it is swept. Errors: 22023.';
+  'Makes a job that is waiting for its run time or retry ready now. Returns ''promoted'', or the '
+  'job''s state if it was not scheduled: ''ready'', ''waiting'', ''running'', ''suspended'' or '
+  '''gone''. A job with an expired lease counts as running until it is swept. Errors: 22023.';
 
--- purge_queue: removes every job of a queue that does not run.
+-- purge_queue: deletes all jobs of a queue that are not running.
 --
--- Locks:  as _remove_jobs; those that a claim is just taking are waited for and then left alone.
+-- Locks:  as _remove_jobs. Waits for a concurrent claim and then skips its jobs.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Nothing of them is kept, neither as history nor as dead jobs. For those that wait for
---         them they are cancelled.
+-- Notes:  Parents and dependents see the deleted jobs as cancelled.
 create or replace function purge_queue(queue text)
 returns bigint
 language plpgsql
@@ -9764,16 +9821,16 @@ end
 $$;
 
 comment on function purge_queue is
-  'Removes every job of the queue that does not run: ready (also if its lease ran '
-  'out), scheduled, suspended. Nothing of them is kept. Answers how many. Errors: JQ001, 22023.';
+  'Deletes all live jobs of a queue that are not running, including those with an expired lease. '
+  'They are not kept as done or dead jobs. Returns the number deleted. Errors: JQ001, 22023.';
 
--- reprioritize: moves a job that does not run to another priority.
+-- reprioritize: changes the priority of a job that is not running.
 --
 -- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
 -- Raises: 22023 for nulls and a priority out of range.
--- Notes:  A ready job joins the end of its new lane, with a fresh run_at: claims do not look behind
---         the mark. A running one stays: its retry would come back into a lane in which nobody has
---         announced it. Looks again if a producer has just replaced the job.
+-- Notes:  A ready job gets a new run_at, because claims do not scan behind the watermark of its new
+--         lane. A running job cannot move: its retry would enter a lane in which the worker is not
+--         registered. The loop retries if a producer replaces the job concurrently.
 create or replace function reprioritize(job_id bigint, priority integer)
 returns text
 language plpgsql
@@ -9797,10 +9854,10 @@ begin
     raise exception 'priority is out of range'
       using errcode = '22023',
         detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
+        hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
   loop
-    select (j.lane_id & -65536) + priority + 32768, j.lane_id, j.group_key is not null,
+    select _lane_id(_queue_of(j.lane_id), priority), j.lane_id, j.group_key is not null,
       coalesce(j.linked, false)
     into lane, before, ordered, linked
     from job j where j.id = reprioritize.job_id and j.lease_until is null;
@@ -9810,12 +9867,14 @@ begin
     update job j
     set lane_id = lane,
       run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = 0 then coalesce(j.resume_at, j.run_at) else j.resume_at end,
-      turn = case when j.turn = 0 and j.run_at < 'infinity' then 2 else j.turn end,
+      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+        else j.resume_at end,
+      turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
+        else j.turn end,
       awaited = j.awaited or j.turn is not null
     where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'reprioritized';
     end if;
   end loop;
@@ -9824,17 +9883,17 @@ end
 $$;
 
 comment on function reprioritize is
-  'Gives a job that does not run another priority; a ready one joins the end of it. Answers '
-  '''reprioritized'', or its state if nothing changed: ''running'', ''ready'', ''scheduled'', '
-  '''suspended'', ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
+  'Changes the priority of a job that is not running. A ready job goes behind the ready jobs of '
+  'its new priority. Returns ''reprioritized'', or the job''s state if nothing changed: '
+  '''running'', ''ready'', ''scheduled'', ''waiting'', ''suspended'' or ''gone''. A job with an '
+  'expired lease counts as running until it is swept. Errors: 22023.';
 
--- resume: lets a suspended job run again, at its old run time or now.
+-- resume: resumes a suspended job.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
--- Notes:  Looks again, as promote does. In its group it has its old place in the line. One that was
---         held because it had lost another job (on_dead) runs all the same.
+-- Notes:  The job keeps its position in its group. A job held by on_dead = 'hold' runs despite its
+--         failed dependency. The loop retries as in promote.
 create or replace function resume(job_id bigint)
 returns text
 language plpgsql
@@ -9858,16 +9917,16 @@ begin
     update job j
     set run_at = greatest(j.resume_at, stamp),
       resume_at = case when j.turn is not null then j.resume_at end,
-      turn = case when j.turn is not null then 2 end,
+      turn = case when j.turn is not null then _turn_unparked() end,
       on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
       waits_for = null,
       awaited = j.turn is not null or j.awaited
     where j.id = resume.job_id
       and j.lane_id = lane
       and j.run_at = 'infinity'
-      and coalesce(j.turn, 0) < 3;
+      and _is_parked(j.turn) is not true;
     if found then
-      perform _notify_if_idle(lane >> 16);
+      perform _notify_if_idle(_queue_of(lane));
       return 'resumed';
     end if;
     state := _job_state(job_id);
@@ -9877,15 +9936,14 @@ end
 $$;
 
 comment on function resume is
-  'Lets a suspended job run again, at the run time that it had, or now if that is past. Answers '
-  '''resumed'', or its state if it was not suspended: ''ready'', ''scheduled'', ''waiting'', '
-  '''running'' or ''gone''. Errors: 22023.';
+  'Resumes a suspended job at its original run time, or now if that has passed. Returns '
+  '''resumed'', or the job''s state if it was not suspended: ''ready'', ''scheduled'', '
+  '''waiting'', ''running'' or ''gone''. Errors: 22023.';
 
--- resume_children: lets the suspended children of a job run again.
+-- resume_children: resumes the suspended children of a job.
 --
 -- Locks:  as resume, for each.
 -- Raises: 22023 for null.
--- Notes:  Also those that were suspended one by one.
 create or replace function resume_children(job_id bigint)
 returns bigint
 language plpgsql
@@ -9912,15 +9970,16 @@ begin
   cross join lateral (select * from job x where x.id = l.on_id offset 0) j
   where l.job_id = resume_children.job_id
     and l.child
-    and j.run_at = 'infinity' and coalesce(j.turn, 0) < 3;
+    and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
   return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
 end
 $$;
 
 comment on function resume_children is
-  'Lets the suspended children of a job run again. Answers how many. Errors: 22023.';
+  'Resumes the suspended children of a job, including those suspended individually. Returns the '
+  'number resumed. Errors: 22023.';
 
--- resume_queue: lets a paused queue be claimed from again, and wakes its idle consumers.
+-- resume_queue: resumes a paused queue.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
@@ -9947,16 +10006,16 @@ end
 $$;
 
 comment on function resume_queue is
-  'Ends a pause_queue and wakes idle consumers. Answers false if the queue was not paused. '
+  'Resumes a paused queue and notifies idle consumers. Returns false if the queue was not paused. '
   'Errors: JQ001, 22023.';
 
--- suspend: holds a job back until resume.
+-- suspend: prevents a job from being claimed until resume.
 --
 -- Locks:  the job's row; as _unpark_group_jobs.
 -- Raises: 22023 for null.
--- Notes:  Its run_at becomes infinity, outside every scan: any number of suspended jobs costs
---         claims nothing. In a group it is out of the line, and the next one may run. Looks again
---         if a producer has just replaced the job.
+-- Notes:  run_at becomes infinity, which claims never scan, so suspended jobs do not slow them. The
+--         next job of the group may run. The loop retries if a producer replaces the job
+--         concurrently.
 create or replace function suspend(job_id bigint)
 returns text
 language plpgsql
@@ -9970,7 +10029,7 @@ set jit = off
 as $$
 declare
   state text;
-  ends loose_end[];
+  items loose_end[];
 begin
   perform _check_caller('suspend');
   loop
@@ -9978,14 +10037,14 @@ begin
     set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
         else coalesce(j.resume_at, j.run_at) end,
       run_at = 'infinity',
-      turn = case when j.turn is not null then 0 end,
+      turn = case when j.turn is not null then _turn_queued() end,
       waits_for = null
     where j.id = suspend.job_id
       and j.lease_until is null
-      and (j.run_at < 'infinity' or j.turn > 2)
-    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
+      and (j.run_at < 'infinity' or _is_parked(j.turn))
+    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into items;
     if found then
-      perform _unpark_group_jobs(ends);
+      perform _unpark_group_jobs(items);
       return 'suspended';
     end if;
     state := _job_state(job_id);
@@ -9996,11 +10055,11 @@ end
 $$;
 
 comment on function suspend is
-  'Holds a job back until resume; expires_at still counts. Answers ''suspended'' (also if it was), '
-  '''running'' or ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
+  'Prevents a job from being claimed until resume. The job can still expire. Returns ''suspended'' '
+  '(also if it already was), ''running'' or ''gone''. A job with an expired lease counts as '
+  'running until it is swept. Errors: 22023.';
 
--- child_counts: how many children jobs have, and how these fare.
+-- child_counts: counts the children of jobs by state.
 --
 -- Locks:  none.
 -- Raises: 22023 for null.
@@ -10024,7 +10083,7 @@ begin
   end if;
   return query
   select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and coalesce(j.turn, 0) < 3),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
     count(*) filter (where l.outcome = 'dead')
   from link l
   left join lateral (
@@ -10037,14 +10096,13 @@ end
 $$;
 
 comment on function child_counts is
-  'How many children the given jobs have: one row for each that has any, (job_id, total, '
-  'unfinished, suspended, dead); suspended ones are unfinished too. Errors: 22023.';
+  'Returns one row of counts for each given job that has children. unfinished includes suspended '
+  'children. Errors: 22023.';
 
--- count_jobs: how many jobs there are, by queue and state.
+-- count_jobs: counts jobs by queue and state.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  Exact, so it reads every job that it counts. queue_stats is the one to call often.
 create or replace function count_jobs(queue text default null, state text default null)
 returns setof job_count
 language plpgsql
@@ -10066,15 +10124,14 @@ end
 $$;
 
 comment on function count_jobs is
-  'Exact numbers of jobs: one row of job_count per queue and state that has any. Reads every job '
-  'it counts. Errors: JQ001, 22023.';
+  'Returns the exact number of jobs for each queue and state that has any. Reads every job it '
+  'counts; use queue_stats for frequent polling. Errors: JQ001, 22023.';
 
--- get_job: one job, live, dead or done.
+-- get_job: returns one live, dead or done job.
 --
 -- Locks:  none.
 -- Raises: 22023 for null.
--- Notes:  No row if there is no such job, or nothing of it was kept. A move from one table to
---         another is one transaction, so a job is never seen twice, and never missed.
+-- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
 create or replace function get_job(job_id bigint)
 returns setof all_jobs
 language plpgsql
@@ -10097,19 +10154,19 @@ end
 $$;
 
 comment on function get_job is
-  'One row of all_jobs: the job, live, dead or done, with every option resolved (those of a done '
-  'job''s retries are not kept); no row if there is no such job any more. Errors: 22023.';
+  'Returns a live, dead or done job as a row of all_jobs, or no row if the job is no longer '
+  'stored. Options include the queue''s defaults; retry options are not kept for done jobs. '
+  'Errors: 22023.';
 
--- list_jobs: jobs in id order, a page at a time.
+-- list_jobs: returns a page of jobs in id order.
 --
 -- Locks:  none.
 -- Raises: 22023 for null or negative n and an unknown state; JQ001 no such queue.
--- Notes:  By keyset: the next page begins after the last id of this one, and costs no more than the
---         first. A filter that few jobs meet reads many rows to fill a page.
---         The ids come first, from the three tables in id order, then their jobs: ordering the view
---         itself sorted every job after `after` for each page. Before PostgreSQL 17 each id is
---         looked up in each history partition: hence the small step where a filter leaves a page
---         unfilled.
+-- Notes:  Keyset pagination makes later pages as cheap as the first, but a selective filter reads
+--         many rows to fill a page.
+--         The ids are read from the tables first, because ordering the view would sort all
+--         remaining jobs. Further steps are small because, before PostgreSQL 17, each id is looked
+--         up in every history partition.
 create or replace function list_jobs(
   queue text default null,
   state text default null,
@@ -10131,7 +10188,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  place bigint := coalesce(after, 0);
+  last_id bigint := coalesce(after, 0);
   step integer := least(n, 1000);
   wanted integer := n;
   page bigint[];
@@ -10139,7 +10196,8 @@ declare
 begin
   perform _check_filter(queue, state);
   if n is null or n < 0 then
-    raise exception 'n must not be null or negative' using errcode = '22023';
+    raise exception 'n must not be null or negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   while wanted > 0 loop
     select array_agg(x.id order by x.id) into page
@@ -10147,15 +10205,15 @@ begin
       select u.id
       from (
         (select j.id from job j
-          where j.id > place and coalesce(state, '') not in ('dead', 'done', 'cancelled')
+          where j.id > last_id and coalesce(state, '') not in ('dead', 'done', 'cancelled')
           order by j.id limit step)
         union all
         (select d.id from dead_job d
-          where d.id > place and coalesce(state, 'dead') = 'dead'
+          where d.id > last_id and coalesce(state, 'dead') = 'dead'
           order by d.id limit step)
         union all
         (select d.id from (table done_job union all table done_job_legacy) d
-          where d.id > place and coalesce(state, 'done') in ('done', 'cancelled')
+          where d.id > last_id and coalesce(state, 'done') in ('done', 'cancelled')
           order by d.id limit step)
       ) u
       order by u.id
@@ -10174,16 +10232,15 @@ begin
     limit wanted;
     get diagnostics listed = row_count;
     wanted := wanted - listed;
-    place := page[cardinality(page)];
+    last_id := page[cardinality(page)];
     step := 200;
   end loop;
 end
 $$;
 
 comment on function list_jobs is
-  'Jobs in id order, n at a time, beginning after the id `after`. Null filters let everything '
-  'through; payload_has: what the payload contains, in the sense of @>. Answers rows of all_jobs. '
-  'Errors: JQ001, 22023.';
+  'Returns up to n rows of all_jobs with an id greater than `after`, in id order. A null filter '
+  'matches every job. payload_has tests the payload with @>. Errors: JQ001, 22023.';
 
 -- min_client_version: returns the oldest version of the Python package whose calls this schema
 -- supports.
@@ -10207,14 +10264,13 @@ comment on function min_client_version is
   'Returns the oldest version of the Python package whose calls this schema supports, such as '
   '0.1.0.';
 
--- queue_stats: the state of a queue in one row, at a cost that does not grow with it.
+-- queue_stats: returns the statistics of a queue at a bounded cost.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
--- Notes:  Stable, so that all figures come from one snapshot. Each looks at no more than `bound`
---         rows of each lane; one that reaches it is a lower limit, and exact is false. Running jobs
---         lie between a lane's tail and the ready ones, so the first `bound` rows from there have
---         them all, unless more than that run.
+-- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
+--         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
+--         unless more than that are running.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -10231,34 +10287,33 @@ declare
   clock constant timestamptz := _now();
   lane bigint;
   tail timestamptz;
-  seen record;
+  counts record;
   oldest timestamptz;
-  told queue_state;
+  stats queue_state;
 begin
   if bound is null or bound < 1 then
-    raise exception 'bound must be at least 1' using errcode = '22023';
+    raise exception 'bound must be at least 1'
+      using errcode = '22023', detail = format('bound = %s', bound);
   end if;
-  told.queue := target.name;
-  told.paused := target.paused;
-  told.ready := 0;
-  told.scheduled := 0;
-  told.waiting := 0;
-  told.suspended := 0;
-  told.running := 0;
-  told.exact := true;
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
   for lane, tail in
     select l.id, m.tail
     from (
       select distinct i.id from lane i
-      where i.id between target.id << 16 and (target.id << 16) + 65535
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
     ) l
-    left join lateral (
-      select k.tail from mark k where k.lane_id = l.id order by k.seq desc limit 1
-    ) m on m.tail <= clock
+    left join _watermark(l.id) m on m.tail <= clock
   loop
-    select count(*) as seen, count(x.since) filter (where x.free) as ready,
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
-    into seen
+    into counts
     from (
       select coalesce(j.lease_until, j.run_at) as since,
         j.lease_until is null or j.lease_until <= clock as free
@@ -10269,61 +10324,62 @@ begin
       order by j.run_at, j.id
       limit bound
     ) x;
-    told.ready := told.ready + seen.ready;
-    told.running := told.running + seen.seen - seen.ready;
-    oldest := least(oldest, seen.oldest);
-    told.exact := told.exact and seen.seen < bound;
+    stats.ready := stats.ready + counts.ready;
+    stats.running := stats.running + counts.total - counts.ready;
+    oldest := least(oldest, counts.oldest);
+    stats.exact := stats.exact and counts.total < bound;
 
-    select count(*) as seen into seen
+    select count(*) as total into counts
     from (
       select from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    told.scheduled := told.scheduled + seen.seen;
-    told.exact := told.exact and seen.seen < bound;
+    stats.scheduled := stats.scheduled + counts.total;
+    stats.exact := stats.exact and counts.total < bound;
 
-    select count(*) as seen, count(*) filter (where x.turn > 2) as waiting into seen
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
     from (
       select j.turn from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
       limit bound
     ) x;
-    told.waiting := told.waiting + seen.waiting;
-    told.suspended := told.suspended + seen.seen - seen.waiting;
-    told.exact := told.exact and seen.seen < bound;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
   end loop;
 
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
-  into told.dead, told.dead_last_minute
+  into stats.dead, stats.dead_last_minute
   from (
     select d.dead_at from dead_job d
     where d.queue_id = target.id order by d.dead_at desc limit bound
   ) x;
   if target.keep_done is not null then
-    select count(*) into told.done_last_minute
+    select count(*) into stats.done_last_minute
     from (
       select from (table done_job union all table done_job_legacy) d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;
   end if;
-  told.exact := told.exact and told.dead < bound and coalesce(told.done_last_minute, 0) < bound;
-  told.oldest_ready := clock - oldest;
-  return told;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
 end
 $$;
 
 comment on function queue_stats is
-  'One row of queue_state. No figure looks at more than `bound` rows of a priority; where that '
-  'does not suffice it is a lower limit, and exact is false. Errors: JQ001, 22023.';
+  'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
+  'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
+  'Errors: JQ001, 22023.';
 
--- schema_version: the release this schema is at.
+-- schema_version: returns the installed release.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  What the functions are, not what the ledger says: the two are installed together. Not
---         called version: an unqualified name would always mean PostgreSQL's own.
+-- Notes:  A constant, so it describes the installed functions rather than the migration table. The
+--         name `version` would always resolve to PostgreSQL's own function when unqualified.
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -10336,7 +10392,7 @@ begin
 end
 $$;
 
-comment on function schema_version is 'Release of this schema, such as 0001.';
+comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';
 
 -- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
 -- except read privileges.
@@ -10412,11 +10468,11 @@ comment on function _capability_privileges is
   'Returns the privileges that each capability consists of, with objects written as in '
   '_granted_privileges. Private.';
 
--- _check_access: refuses a capability or role that is not there.
+-- _check_access: rejects an unknown capability, an unknown role, and the owner.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  current_user is the owner here: the callers are SECURITY DEFINER.
+-- Notes:  current_user is the owner, because the callers are SECURITY DEFINER.
 create or replace function _check_access(role name, capability text)
 returns void
 language plpgsql
@@ -10427,26 +10483,22 @@ begin
   if role is null or capability is null then
     raise exception 'role and capability must not be null' using errcode = '22023';
   end if;
-  if capability not in ('producer', 'worker', 'observer', 'admin') then
-    raise exception 'no such capability'
-      using errcode = '22023',
-        detail = format('capability "%s"', left(capability, 200)),
-        hint = 'It is producer, worker, observer or admin.';
-  end if;
+  perform _check_choice('capability', capability, '{producer,worker,observer,admin}');
   if not exists (select from pg_roles r where r.rolname = role) then
     raise exception 'no such role'
       using errcode = '22023',
         detail = format('role "%s"', role),
-        hint = 'Make it with CREATE ROLE first; names are case-sensitive here.';
+        hint = 'Create the role first. Role names are case-sensitive here.';
   end if;
   if role = current_user then
-    raise exception 'the owner may do everything already'
+    raise exception 'role must not be the schema owner, which has every capability'
       using errcode = '22023', detail = format('role "%s"', role);
   end if;
 end
 $$;
 
-comment on function _check_access is 'Refuses an unknown capability or role (22023). Private.';
+comment on function _check_access is
+  'Rejects an unknown capability, an unknown role, and the owner. Private.';
 
 -- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
 --
@@ -10608,12 +10660,12 @@ $$;
 comment on function _sync_access_grants is
   'Brings access_grant up to date with the roles and privileges in the catalog. Private.';
 
--- grant_access: gives a role a capability: the functions and views that _capabilities lists for it.
+-- grant_access: grants a role the functions and views that _capabilities lists for a capability.
 --
 -- Locks:  as _apply_grants.
--- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
---         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  Recorded, and applied again by each upgrade. Only the owner may call this.
+-- Raises: as _check_access; 25001 above READ COMMITTED, where an old snapshot could restore revoked
+--         privileges.
+-- Notes:  The grant is recorded, and every upgrade applies it again.
 create or replace function grant_access(role name, capability text)
 returns void
 language plpgsql
@@ -10643,17 +10695,16 @@ end
 $$;
 
 comment on function grant_access is
-  'Gives an existing role a capability: producer (enqueue), worker (claim, settle, sweep), '
-  'observer (look) or admin (queues, single jobs, dead letters, sweep, look). A role may have '
-  'several. Owner only. Errors: 22023, 25001 (not READ COMMITTED).';
+  'Grants a capability to an existing role: producer (enqueue), worker (claim, settle, sweep), '
+  'observer (inspect) or admin (manage queues, jobs and dead letters; sweep; inspect). A role may '
+  'have several. Only the owner may call this. Errors: 22023; 25001 above READ COMMITTED.';
 
--- revoke_access: takes a capability back from a role.
+-- revoke_access: revokes a capability from a role.
 --
 -- Locks:  as _apply_grants.
--- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
---         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  Read privileges from a plain GRANT stay. A role without any can be dropped once it has
---         lost its last capability. Only the owner may call this.
+-- Raises: as grant_access.
+-- Notes:  Read privileges from a plain GRANT are kept. A role without them can be dropped after its
+--         last capability is revoked.
 create or replace function revoke_access(role name, capability text)
 returns void
 language plpgsql
@@ -10680,8 +10731,8 @@ end
 $$;
 
 comment on function revoke_access is
-  'Takes a capability back from a role; nothing happens if it had it not. Owner only. Errors: '
-  '22023, 25001 (not READ COMMITTED).';
+  'Revokes a capability from a role. Does nothing if the role does not have it. Only the owner may '
+  'call this. Errors: 22023; 25001 above READ COMMITTED.';
 
 -- _required_privileges: returns the privileges that the recorded capabilities call for.
 --
@@ -10780,12 +10831,12 @@ comment on function _finish_release is
   'Applies the recorded capabilities to the functions of a release, and records their hashes for '
   'doctor. Private.';
 
--- _function_hashes: the functions as they are now: signature, and a hash of body and attributes.
+-- _function_hashes: returns the signature of each function and a hash of its definition.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
---         of those only the attributes count.
+-- Notes:  For an SQL-standard body only the attributes are hashed, because its stored parse tree
+--         differs between PostgreSQL versions.
 create or replace function _function_hashes()
 returns setof routine
 language plpgsql
@@ -10803,7 +10854,8 @@ begin
 end
 $$;
 
-comment on function _function_hashes is 'The functions as they are now, hashed. Private.';
+comment on function _function_hashes is
+  'Returns the signature of each function and a hash of its definition. Private.';
 
 -- _installation_findings: returns the findings of doctor that _repair fixes.
 --

@@ -1,4 +1,4 @@
--- all_jobs: every job there is, live, dead or done, in one shape.
+-- all_jobs: live, dead and done jobs. Columns that do not apply to a job are null.
 create or replace view all_jobs as
 select
   job_id,
@@ -100,37 +100,38 @@ select
 from done_jobs;
 
 comment on view all_jobs is
-  'Every job that is kept: live, dead or done. What only some of them have is null for the others.';
-comment on column all_jobs.job_id is 'Id.';
-comment on column all_jobs.queue is 'Name of the queue.';
+  'Live, dead and done jobs. Columns that do not apply to a job are null.';
+comment on column all_jobs.job_id is 'Job id.';
+comment on column all_jobs.queue is 'Queue name.';
 comment on column all_jobs.state is
-  'ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
-comment on column all_jobs.priority is 'Higher runs first.';
-comment on column all_jobs.run_at is 'When its next run is due, or its last one was.';
-comment on column all_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column all_jobs.expires_at is 'Dead if not finished by then; null: never.';
-comment on column all_jobs.attempt is 'Runs used.';
-comment on column all_jobs.max_attempts is 'Runs in all.';
-comment on column all_jobs.token is 'Of the latest claim.';
-comment on column all_jobs.worker is 'Label of the latest claimant.';
-comment on column all_jobs.lease_until is 'End of the lease, while it runs.';
-comment on column all_jobs.last_error is 'Error of the last failed run, or what it died of.';
-comment on column all_jobs.visibility_timeout is 'Length of a lease; null if done.';
-comment on column all_jobs.retry_backoff is 'fixed, linear or exponential; null if done.';
-comment on column all_jobs.retry_factor is 'Base of the exponential curve; null if done.';
-comment on column all_jobs.retry_delay is 'Delay before the second run; null if done.';
-comment on column all_jobs.retry_max_delay is 'Cap of the curve, before jitter; null if done.';
-comment on column all_jobs.retry_jitter is 'Range the delay is multiplied with; null if done.';
-comment on column all_jobs.dedup_key is 'As the producer gave it.';
-comment on column all_jobs.group_key is 'Its group; null: none.';
-comment on column all_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column all_jobs.waits_for is
-  'The job that it waits for now, one of its children or of those it depends on; null: none.';
-comment on column all_jobs.redrives is 'How often it came back from the dead.';
-comment on column all_jobs.headers is 'As the producer gave them.';
-comment on column all_jobs.payload is 'As the producer gave it.';
-comment on column all_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column all_jobs.result is 'What the ack said, if done.';
+  'One of ready, scheduled, waiting, suspended, running, dead, done or cancelled.';
+comment on column all_jobs.priority is 'Priority; higher runs first.';
+comment on column all_jobs.run_at is 'When the next attempt is due, or the last one was.';
+comment on column all_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column all_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column all_jobs.attempt is 'Number of attempts used.';
+comment on column all_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column all_jobs.token is 'Fencing token of the latest claim.';
+comment on column all_jobs.worker is 'Worker name of the latest claim.';
+comment on column all_jobs.lease_until is 'When the lease expires; null if not claimed.';
+comment on column all_jobs.last_error is 'Error of the last failed attempt.';
+comment on column all_jobs.visibility_timeout is 'Lease duration; null if done.';
+comment on column all_jobs.retry_backoff is
+  'Backoff type: fixed, linear or exponential; null if done.';
+comment on column all_jobs.retry_factor is 'Growth factor of exponential backoff; null if done.';
+comment on column all_jobs.retry_delay is 'Delay before the first retry; null if done.';
+comment on column all_jobs.retry_max_delay is 'Maximum retry delay before jitter; null if done.';
+comment on column all_jobs.retry_jitter is
+  'Range of the random factor applied to retry delays; null if done.';
+comment on column all_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column all_jobs.group_key is 'Group key; null if none.';
+comment on column all_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column all_jobs.waits_for is 'Child or dependency the job is waiting for; null if none.';
+comment on column all_jobs.redrives is 'Number of times the job was redriven.';
+comment on column all_jobs.headers is 'Headers set by the producer.';
+comment on column all_jobs.payload is 'Payload set by the producer.';
+comment on column all_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column all_jobs.result is 'Result passed to ack.';
 comment on column all_jobs.reason is
-  'Why, if dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column all_jobs.ended_at is 'Database clock when it died or was finished or cancelled.';
+  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column all_jobs.ended_at is 'When the job was acked, was cancelled or died.';

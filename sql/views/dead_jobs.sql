@@ -1,4 +1,4 @@
--- dead_jobs: the dead jobs, with every option resolved.
+-- dead_jobs: dead jobs, retained for their queue's keep_dead.
 create or replace view dead_jobs as
 select
   d.id as job_id,
@@ -30,31 +30,31 @@ select
 from dead_job d
 join queue q on q.version = d.settings;
 
-comment on view dead_jobs is 'Dead jobs, kept for the queue''s keep_dead.';
-comment on column dead_jobs.job_id is 'Id, the same as in life.';
-comment on column dead_jobs.queue is 'Name of the queue it died in.';
+comment on view dead_jobs is 'Dead jobs, retained for their queue''s keep_dead.';
+comment on column dead_jobs.job_id is 'Job id.';
+comment on column dead_jobs.queue is 'Queue name.';
 comment on column dead_jobs.reason is
-  'failed, max attempts exceeded, expired, parent died or queue dropped.';
-comment on column dead_jobs.error is 'Error of the last run.';
-comment on column dead_jobs.dead_at is 'Database clock when it died.';
-comment on column dead_jobs.priority is 'Its priority.';
-comment on column dead_jobs.run_at is 'When its last run was due.';
-comment on column dead_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column dead_jobs.expires_at is 'When it would have expired.';
-comment on column dead_jobs.attempt is 'Runs used.';
-comment on column dead_jobs.max_attempts is 'Runs it had.';
-comment on column dead_jobs.token is 'Of its last claim.';
-comment on column dead_jobs.worker is 'Label of the last claimant.';
-comment on column dead_jobs.visibility_timeout is 'Length of a lease.';
-comment on column dead_jobs.retry_backoff is 'fixed, linear or exponential.';
-comment on column dead_jobs.retry_factor is 'Base of the exponential curve.';
-comment on column dead_jobs.retry_delay is 'Delay before the second run.';
-comment on column dead_jobs.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column dead_jobs.retry_jitter is 'Range the delay was multiplied with.';
-comment on column dead_jobs.dedup_key is 'Its key, which others may hold by now.';
-comment on column dead_jobs.group_key is 'Its group; null: none.';
-comment on column dead_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column dead_jobs.redrives is 'How often it had come back from the dead.';
-comment on column dead_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column dead_jobs.headers is 'As the producer gave them.';
-comment on column dead_jobs.payload is 'As the producer gave it.';
+  'Why the job is dead: failed, max attempts exceeded, expired, parent died or queue dropped.';
+comment on column dead_jobs.error is 'Error of the last attempt.';
+comment on column dead_jobs.dead_at is 'When the job died.';
+comment on column dead_jobs.priority is 'Priority; higher runs first.';
+comment on column dead_jobs.run_at is 'When the last attempt was due.';
+comment on column dead_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column dead_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column dead_jobs.attempt is 'Number of attempts used.';
+comment on column dead_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column dead_jobs.token is 'Fencing token of the latest claim.';
+comment on column dead_jobs.worker is 'Worker name of the latest claim.';
+comment on column dead_jobs.visibility_timeout is 'Lease duration.';
+comment on column dead_jobs.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column dead_jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column dead_jobs.retry_delay is 'Delay before the first retry.';
+comment on column dead_jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column dead_jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column dead_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column dead_jobs.group_key is 'Group key; null if none.';
+comment on column dead_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column dead_jobs.redrives is 'Number of times the job was redriven.';
+comment on column dead_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column dead_jobs.headers is 'Headers set by the producer.';
+comment on column dead_jobs.payload is 'Payload set by the producer.';

@@ -1,4 +1,4 @@
--- dedup_keys: the dedup keys that are held, by which job, and until when.
+-- dedup_keys: dedup keys that are currently held.
 create or replace view dedup_keys as
 select q.name as queue, d.key as dedup_key, d.job_id, d.until
 from dedup d
@@ -6,11 +6,11 @@ join queue q on q.id = d.queue_id and q.current
 cross join (select _now() as clock offset 0) c
 where coalesce(d.until > c.clock, exists (select from job j where j.id = d.job_id));
 
-comment on view dedup_keys is 'Dedup keys that are held.';
-comment on column dedup_keys.queue is 'The queue.';
+comment on view dedup_keys is 'Dedup keys that are currently held.';
+comment on column dedup_keys.queue is 'Queue name.';
 comment on column dedup_keys.dedup_key is
-  'The key. Empty: all jobs without one, in a queue whose policy counts them.';
+  'Dedup key. Under a queue policy, jobs without a key share the empty key.';
 comment on column dedup_keys.job_id is
-  'The job that holds it. With a window it may be done, dead or gone.';
+  'Job that holds the key. During a window, the job may already have ended.';
 comment on column dedup_keys.until is
-  'End of its window: from then on the key is free. Null: as long as the job lives.';
+  'End of the dedup window; null if the key is held for the life of the job.';

@@ -1,4 +1,4 @@
--- done_jobs: history, with every option resolved.
+-- done_jobs: acked and cancelled jobs of queues that keep history.
 create or replace view done_jobs as
 select
   d.id as job_id,
@@ -27,26 +27,26 @@ from (table done_job union all table done_job_legacy) d
 join queue q on q.version = d.settings
 where d.keep_until > (select _now());
 
-comment on view done_jobs is 'Finished and cancelled jobs of queues that keep them.';
-comment on column done_jobs.job_id is 'Id, the same as in life.';
-comment on column done_jobs.queue is 'Name of its queue.';
-comment on column done_jobs.outcome is 'acked or cancelled.';
-comment on column done_jobs.result is 'What the ack said.';
-comment on column done_jobs.done_at is 'Database clock when it ended.';
-comment on column done_jobs.keep_until is 'Until then it is shown here.';
-comment on column done_jobs.priority is 'Its priority.';
-comment on column done_jobs.run_at is 'When its last run was due.';
-comment on column done_jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column done_jobs.expires_at is 'When it would have expired.';
-comment on column done_jobs.attempt is 'Runs used.';
-comment on column done_jobs.max_attempts is 'Runs it had.';
-comment on column done_jobs.token is 'Of its last claim.';
-comment on column done_jobs.worker is 'Label of the last claimant.';
-comment on column done_jobs.last_error is 'Error of its last failed run.';
-comment on column done_jobs.dedup_key is 'Its key, which others may hold by now.';
-comment on column done_jobs.group_key is 'Its group; null: none.';
-comment on column done_jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column done_jobs.redrives is 'How often it had come back from the dead.';
-comment on column done_jobs.progress is 'What the handler last said with heartbeat.';
-comment on column done_jobs.headers is 'As the producer gave them.';
-comment on column done_jobs.payload is 'As the producer gave it.';
+comment on view done_jobs is 'Acked and cancelled jobs of queues that keep history.';
+comment on column done_jobs.job_id is 'Job id.';
+comment on column done_jobs.queue is 'Queue name.';
+comment on column done_jobs.outcome is 'How the job ended: acked or cancelled.';
+comment on column done_jobs.result is 'Result passed to ack.';
+comment on column done_jobs.done_at is 'When the job was acked or cancelled.';
+comment on column done_jobs.keep_until is 'When the job disappears from this view.';
+comment on column done_jobs.priority is 'Priority; higher runs first.';
+comment on column done_jobs.run_at is 'When the last attempt was due.';
+comment on column done_jobs.enqueued_at is 'When the job was enqueued.';
+comment on column done_jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column done_jobs.attempt is 'Number of attempts used.';
+comment on column done_jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column done_jobs.token is 'Fencing token of the latest claim.';
+comment on column done_jobs.worker is 'Worker name of the latest claim.';
+comment on column done_jobs.last_error is 'Error of the last failed attempt.';
+comment on column done_jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column done_jobs.group_key is 'Group key; null if none.';
+comment on column done_jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column done_jobs.redrives is 'Number of times the job was redriven.';
+comment on column done_jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column done_jobs.headers is 'Headers set by the producer.';
+comment on column done_jobs.payload is 'Payload set by the producer.';

@@ -1,4 +1,8 @@
--- jobs: the live jobs as they stand, with every option resolved.
+-- jobs: live jobs, with the queue's settings filled in for omitted options.
+--
+-- The encodings are written out because a reader would need EXECUTE on the helper functions. turn 1
+-- holds a group slot; turns above 2 are parked for a group or a dependency. The low 16 bits of
+-- lane_id are the priority plus 32768.
 create or replace view jobs as
 select
   j.id as job_id,
@@ -40,36 +44,35 @@ from job j
 join queue q on q.version = j.settings
 cross join (select _now() as clock offset 0) c;
 
-comment on view jobs is 'Live jobs with every option resolved.';
-comment on column jobs.job_id is 'Id.';
-comment on column jobs.queue is 'Name of the queue.';
+comment on view jobs is 'Live jobs, with the queue''s settings filled in for omitted options.';
+comment on column jobs.job_id is 'Job id.';
+comment on column jobs.queue is 'Queue name.';
 comment on column jobs.state is
-  'ready, scheduled (run_at in the future), waiting (for its turn in its group, or for another '
-  'job), suspended or running. A job whose lease ran out is ready: the next sweep frees it.';
-comment on column jobs.priority is 'Higher runs first.';
-comment on column jobs.run_at is 'Not before this instant.';
-comment on column jobs.enqueued_at is 'Database clock at enqueue.';
-comment on column jobs.expires_at is 'Dead if not finished by then; null: never.';
-comment on column jobs.attempt is 'Runs begun and not given back.';
-comment on column jobs.max_attempts is 'Runs in all.';
-comment on column jobs.token is 'Of the latest claim.';
-comment on column jobs.worker is 'Label of the claimant; null if not claimed.';
-comment on column jobs.lease_until is 'End of the lease; null if not claimed.';
-comment on column jobs.last_error is 'Error of the last failed run.';
-comment on column jobs.visibility_timeout is 'Length of a lease.';
-comment on column jobs.retry_backoff is 'fixed, linear or exponential.';
-comment on column jobs.retry_factor is 'Base of the exponential curve.';
-comment on column jobs.retry_delay is 'Delay before the second run.';
-comment on column jobs.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column jobs.retry_jitter is 'Range the delay is multiplied with.';
-comment on column jobs.keep_done is 'How long it is kept when it is finished.';
-comment on column jobs.dedup_key is
-  'As the producer gave it. One that runs may have passed it on to a successor.';
-comment on column jobs.group_key is 'Its group; null: none.';
-comment on column jobs.parent_id is 'The job that it is a child of; null: none.';
-comment on column jobs.waits_for is
-  'The job that it waits for now, one of its children or of those it depends on; null: none.';
-comment on column jobs.redrives is 'How often it came back from the dead.';
-comment on column jobs.progress is 'What the handler last said with heartbeat.';
-comment on column jobs.headers is 'As the producer gave them.';
-comment on column jobs.payload is 'As the producer gave it.';
+  'One of ready, scheduled (run_at is in the future), waiting (for a group slot or another job), '
+  'suspended or running. A job with an expired lease is shown as ready; the next sweep requeues '
+  'it.';
+comment on column jobs.priority is 'Priority; higher runs first.';
+comment on column jobs.run_at is 'Earliest time at which the job can run.';
+comment on column jobs.enqueued_at is 'When the job was enqueued.';
+comment on column jobs.expires_at is 'Deadline for finishing the job; null if none.';
+comment on column jobs.attempt is 'Number of attempts started, excluding released ones.';
+comment on column jobs.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column jobs.token is 'Fencing token of the latest claim.';
+comment on column jobs.worker is 'Worker name of the current claim; null if not claimed.';
+comment on column jobs.lease_until is 'When the lease expires; null if not claimed.';
+comment on column jobs.last_error is 'Error of the last failed attempt.';
+comment on column jobs.visibility_timeout is 'Lease duration.';
+comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
+comment on column jobs.retry_delay is 'Delay before the first retry.';
+comment on column jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
+comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
+comment on column jobs.group_key is 'Group key; null if none.';
+comment on column jobs.parent_id is 'Id of the parent job; null if none.';
+comment on column jobs.waits_for is 'Child or dependency the job is waiting for; null if none.';
+comment on column jobs.redrives is 'Number of times the job was redriven.';
+comment on column jobs.progress is 'Latest progress reported with heartbeat.';
+comment on column jobs.headers is 'Headers set by the producer.';
+comment on column jobs.payload is 'Payload set by the producer.';

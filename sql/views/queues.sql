@@ -1,4 +1,4 @@
--- queues: the queues with their current settings.
+-- queues: queues and their current settings.
 create or replace view queues as
 select
   q.name as queue,
@@ -27,35 +27,33 @@ from queue q
 left join queue d on d.id = q.dead_letter_queue_id and d.current
 where q.current;
 
-comment on view queues is 'Queues with their current settings.';
-comment on column queues.queue is 'Name.';
-comment on column queues.max_attempts is 'Runs in all, the first included.';
-comment on column queues.visibility_timeout is 'Length of a lease.';
-comment on column queues.retry_backoff is 'fixed, linear or exponential.';
-comment on column queues.retry_factor is 'Base of the exponential curve.';
-comment on column queues.retry_delay is 'Delay before the second run.';
-comment on column queues.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column queues.retry_jitter is
-  'The delay is multiplied with a number drawn uniformly from here.';
+comment on view queues is 'Queues and their current settings.';
+comment on column queues.queue is 'Queue name.';
+comment on column queues.max_attempts is 'Maximum number of attempts, including the first.';
+comment on column queues.visibility_timeout is 'Lease duration.';
+comment on column queues.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
+comment on column queues.retry_delay is 'Delay before the first retry.';
+comment on column queues.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
-  'A job not finished this long after its run time is dead; null: never.';
-comment on column queues.keep_done is 'How long done jobs are kept; 0: not at all.';
-comment on column queues.keep_dead is 'How long dead jobs are kept.';
+  'Time after its run time at which an unfinished job expires; null for no expiry.';
+comment on column queues.keep_done is 'Retention period after a job is done; 0 keeps no history.';
+comment on column queues.keep_dead is 'Retention period of dead jobs.';
 comment on column queues.dead_letter_queue is
-  'In which its dead jobs become jobs; null: they become rows of dead_jobs.';
+  'Queue that receives the dead jobs; if null, they go to dead_jobs.';
 comment on column queues.policy is
-  'How many jobs of one dedup key there may be: standard (one that lives, if it has a key), short '
-  '(one that has not begun), singleton (one that runs), stately (one of each), exclusive (one). '
-  'Jobs without a key count as one.';
-comment on column queues.max_running is
-  'At most so many of its jobs run at once; null: any number.';
+  'Limit per dedup key: standard (one live job), short (one job not yet claimed), singleton (one '
+  'running job), stately (one of each) or exclusive (one live job). Except under standard, jobs '
+  'without a key share one key.';
+comment on column queues.max_running is 'Maximum number of running jobs; null for no limit.';
 comment on column queues.rate_limit is
-  'At most so many runs begin within any rate_interval; null: any number.';
-comment on column queues.rate_interval is 'What rate_limit counts in.';
-comment on column queues.group_limit is 'How many jobs of one group run at once.';
+  'Maximum number of attempts started in any rate_interval; null for no limit.';
+comment on column queues.rate_interval is 'Length of the sliding window of rate_limit.';
+comment on column queues.group_limit is 'Maximum number of running jobs per group.';
 comment on column queues.dead_group is
-  'When a job of a group dies: skip goes on with the next, block waits for somebody to look.';
-comment on column queues.notify is 'Whether idle consumers are woken.';
-comment on column queues.max_payload is 'Bytes of the payload as JSON text.';
-comment on column queues.paused is 'Whether claims find nothing.';
-comment on column queues.created_at is 'Since when these settings hold for new jobs.';
+  'Effect of a dead job on its group: skip runs the next job, block stops the group.';
+comment on column queues.notify is 'Whether idle consumers are notified of new jobs.';
+comment on column queues.max_payload is 'Maximum payload size in bytes of JSON text.';
+comment on column queues.paused is 'Whether the queue is paused.';
+comment on column queues.created_at is 'When these settings took effect.';

@@ -1,4 +1,4 @@
--- schedules: the schedules, when they run next, and what became of the last tick.
+-- schedules: schedules with their next and latest ticks.
 create or replace view schedules as
 select
   s.name,
@@ -31,39 +31,39 @@ select
   s.changed_at
 from schedule s;
 
-comment on view schedules is 'Schedules: what they make, when next, and what the last tick made.';
-comment on column schedules.name is 'Name.';
-comment on column schedules.queue is 'The queue that the jobs go to.';
-comment on column schedules.cron is 'When: a cron expression.';
-comment on column schedules.every is 'Or an interval, counted from 1970-01-01 UTC.';
-comment on column schedules.timezone is 'In which cron is meant; null with every.';
-comment on column schedules.payload is 'Of the jobs.';
-comment on column schedules.headers is 'Of the jobs; schedule and tick are added.';
-comment on column schedules.priority is 'Of the jobs; higher runs first.';
-comment on column schedules.misfire is 'Of ticks that were missed: skip, one or all.';
-comment on column schedules.misfire_window is 'A later tick is dropped; null: none is too late.';
+comment on view schedules is 'Schedules with their next and latest ticks.';
+comment on column schedules.name is 'Schedule name.';
+comment on column schedules.queue is 'Queue name.';
+comment on column schedules.cron is 'Cron expression; null if every is set.';
+comment on column schedules.every is 'Interval between ticks, counted from 1970-01-01 UTC.';
+comment on column schedules.timezone is 'Time zone of cron; null if every is set.';
+comment on column schedules.payload is 'Payload of each job.';
+comment on column schedules.headers is 'Headers of each job; schedule and tick are added.';
+comment on column schedules.priority is 'Priority; higher runs first.';
+comment on column schedules.misfire is 'Which missed ticks run: skip, one or all.';
+comment on column schedules.misfire_window is
+  'Ticks overdue by more than this are dropped; null for no limit.';
 comment on column schedules.overlap is
-  'Whether a tick makes a job while the last one is not finished: allow or skip.';
+  'Whether a tick enqueues a job while the previous job is unfinished: allow or skip.';
 comment on column schedules.max_attempts is
-  'Of the jobs; null: as the queue says. So the seven below.';
-comment on column schedules.visibility_timeout is 'Length of a lease.';
+  'Maximum number of attempts. Here and in the next seven columns, null means the queue''s '
+  'setting.';
+comment on column schedules.visibility_timeout is 'Lease duration.';
 comment on column schedules.expires_in is
-  'A job not finished this long after its run time is dead.';
-comment on column schedules.retry_backoff is 'fixed, linear or exponential.';
-comment on column schedules.retry_factor is 'Base of the exponential curve.';
-comment on column schedules.retry_delay is 'Delay before the second run.';
-comment on column schedules.retry_max_delay is 'Cap of the curve, before jitter.';
-comment on column schedules.retry_jitter is 'Range that a delay is multiplied with.';
-comment on column schedules.group_key is
-  'Jobs of a queue with the same one run in turn; null: none.';
-comment on column schedules.dedup_key is 'None is made while a live job of the queue has it.';
-comment on column schedules.paused is 'Whether it makes no jobs.';
-comment on column schedules.next_run_at is 'The next tick; null while it is paused.';
-comment on column schedules.last_run_at is 'The last tick that made a job.';
-comment on column schedules.last_job_id is 'That job.';
+  'Time after its run time at which an unfinished job expires.';
+comment on column schedules.retry_backoff is 'Backoff type: fixed, linear or exponential.';
+comment on column schedules.retry_factor is 'Growth factor of exponential backoff.';
+comment on column schedules.retry_delay is 'Delay before the first retry.';
+comment on column schedules.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column schedules.retry_jitter is 'Range of the random factor applied to retry delays.';
+comment on column schedules.group_key is 'Group key; null if none.';
+comment on column schedules.dedup_key is 'Dedup key; ticks are skipped while a job holds it.';
+comment on column schedules.paused is 'Whether the schedule is paused.';
+comment on column schedules.next_run_at is 'Next tick; null while paused.';
+comment on column schedules.last_run_at is 'Latest tick that enqueued a job.';
+comment on column schedules.last_job_id is 'Job enqueued at last_run_at.';
 comment on column schedules.last_skip_at is
-  'The last tick that made no job: because the one before was not finished (overlap skip), '
-  'another has the dedup_key, or the queue''s policy allows no other.';
+  'Latest tick skipped because of overlap, the dedup key or the queue''s policy.';
 comment on column schedules.last_error is
-  'Why no job could be made for the next tick, tried again each minute; null: all is well.';
-comment on column schedules.changed_at is 'Database clock when it was made or last changed.';
+  'Error of the pending tick, which is retried every minute; null if none.';
+comment on column schedules.changed_at is 'When the schedule was created or last changed.';

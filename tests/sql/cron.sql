@@ -176,7 +176,7 @@ from (values
   ('every => ''0.9 s''', 'every must be at least one second: every = 00:00:00.9'),
   ('every => ''1 mon -30 days''', 'every must be at least one second: every = 1 mon -30 days'),
   ('every => ''300 years''', 'every is out of range: every = 300 years'),
-  ('every => ''1 day'', timezone => ''Europe/Berlin''', 'timezone goes with cron'),
+  ('every => ''1 day'', timezone => ''Europe/Berlin''', 'timezone is not allowed with every'),
   ('''@daily'', n => -1', 'n is out of range: n = -1'),
   ('''@daily'', n => 1001', 'n is out of range: n = 1001'),
   ('''@daily'', n => null', 'n is out of range: n = '),

@@ -240,7 +240,7 @@ where call !~ 'many' or argument !~ 'dedup_key';
 select throws_ok(
   $$ select enqueue_many('q', array['1', '2']::jsonb[], delays => array[null, '1 s']::interval[],
        dedup_keys => array['a', 'b'], dedup_mode => 'debounce', dedup_for => '1 s') $$,
-  '22023', 'debounce sets the run time itself', 'a delay in a batch that debounces');
+  '22023', 'delay and run_at are not allowed with dedup_mode "debounce"', 'a delay in a batch that debounces');
 
 -- What is left of a window is removed by sweeps.
 select pg_temp.anew();

@@ -251,7 +251,7 @@ select throws_ok(
   $$ select enqueue_many('q', array['1','2']::jsonb[], group_keys => array['a', '']) $$, '22023',
   'group_key must have 1 to 1000 bytes', 'in a batch');
 select throws_ok($$ select alter_queue('strict', dead_letter_queue => 'q') $$, '22023',
-  'dead letters cannot block a group', 'dead letters and blocked groups exclude each other');
+  'dead_group "block" is not allowed with a dead_letter_queue', 'dead letters and blocked groups exclude each other');
 select throws_ok($$ select unblock_group('q', null) $$, '22023', 'group_key must not be null', 'null');
 select throws_ok($$ select unblock_group('nowhere', 'a') $$, 'JQ001', 'no such queue', 'no queue');
 select throws_ok(format('select create_queue(''x'', %s)', bad), '22023', null, bad || ' is refused')

@@ -70,7 +70,7 @@ select isnt_empty($$ select * from redrive(queue => 'singleton') $$, 'one comes 
 select is(pg_temp.take('singleton'), '', 'and waits');
 select is(pg_temp.ended('c') || pg_temp.take('singleton'), 'ackedb', 'until it may run');
 select throws_ok($$ select enqueue('singleton', dedup_key => 'k', dedup_mode => 'replace') $$, '22023',
-  'the policy of the queue lets all jobs in', 'a dedup_mode makes no sense there');
+  'dedup_mode and dedup_for are not allowed with queue policy "singleton"', 'a dedup_mode makes no sense there');
 
 -- stately: one of each.
 select create_queue('stately', policy => 'stately', retry_delay => '0');
@@ -114,10 +114,10 @@ from (
   values
     ('create_queue(''x'', policy => ''none'')', 'unknown policy'),
     ('create_queue(''x'', policy => ''stately'', group_limit => 2)',
-      'the policy lets one job of a key run'),
-    ('enqueue(''short'', group_key => ''g'')', 'the policy of the queue makes its groups'),
+      'group_limit must be 1 with queue policy "stately"'),
+    ('enqueue(''short'', group_key => ''g'')', 'group_key is not allowed with queue policy "short"'),
     ('enqueue_many(''short'', array[''1'']::jsonb[], group_keys => array[''g''])',
-      'the policy of the queue makes its groups')
+      'group_key is not allowed with queue policy "short"')
 ) x (call, message);
 
 -- A window goes with a policy.

@@ -183,7 +183,7 @@ select is(pg_temp.refused(call), told, call)
 from (values
   ('schedule(''x'', ''nowhere'', ''@daily'')', 'JQ001 no such queue: queue "nowhere"'),
   ('schedule(''x'', ''q'')', '22023 either cron or every must be given'),
-  ('schedule(null, ''q'', ''@daily'')', '22023 name must have 1 to 200 bytes'),
+  ('schedule(null, ''q'', ''@daily'')', '22023 name must have 1 to 200 bytes: 0 bytes'),
   ('schedule(''x'', ''q'', ''0 0 30 2 *'')',
     '22023 the schedule would never run: cron "0 0 30 2 *"'),
   ('schedule(''x'', ''q'', ''@daily'', misfire => ''two'')',

@@ -1,8 +1,8 @@
--- _check_access: refuses a capability or role that is not there.
+-- _check_access: rejects an unknown capability, an unknown role, and the owner.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  current_user is the owner here: the callers are SECURITY DEFINER.
+-- Notes:  current_user is the owner, because the callers are SECURITY DEFINER.
 create or replace function _check_access(role name, capability text)
 returns void
 language plpgsql
@@ -18,13 +18,14 @@ begin
     raise exception 'no such role'
       using errcode = '22023',
         detail = format('role "%s"', role),
-        hint = 'Make it with CREATE ROLE first; names are case-sensitive here.';
+        hint = 'Create the role first. Role names are case-sensitive here.';
   end if;
   if role = current_user then
-    raise exception 'the owner may do everything already'
+    raise exception 'role must not be the schema owner, which has every capability'
       using errcode = '22023', detail = format('role "%s"', role);
   end if;
 end
 $$;
 
-comment on function _check_access is 'Refuses an unknown capability or role (22023). Private.';
+comment on function _check_access is
+  'Rejects an unknown capability, an unknown role, and the owner. Private.';

@@ -1,9 +1,9 @@
--- grant_access: gives a role a capability: the functions and views that _capabilities lists for it.
+-- grant_access: grants a role the functions and views that _capabilities lists for a capability.
 --
 -- Locks:  as _apply_grants.
--- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
---         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  Recorded, and applied again by each upgrade. Only the owner may call this.
+-- Raises: as _check_access; 25001 above READ COMMITTED, where an old snapshot could restore revoked
+--         privileges.
+-- Notes:  The grant is recorded, and every upgrade applies it again.
 create or replace function grant_access(role name, capability text)
 returns void
 language plpgsql
@@ -33,6 +33,6 @@ end
 $$;
 
 comment on function grant_access is
-  'Gives an existing role a capability: producer (enqueue), worker (claim, settle, sweep), '
-  'observer (look) or admin (queues, single jobs, dead letters, sweep, look). A role may have '
-  'several. Owner only. Errors: 22023, 25001 (not READ COMMITTED).';
+  'Grants a capability to an existing role: producer (enqueue), worker (claim, settle, sweep), '
+  'observer (inspect) or admin (manage queues, jobs and dead letters; sweep; inspect). A role may '
+  'have several. Only the owner may call this. Errors: 22023; 25001 above READ COMMITTED.';

@@ -1,10 +1,9 @@
--- revoke_access: takes a capability back from a role.
+-- revoke_access: revokes a capability from a role.
 --
 -- Locks:  as _apply_grants.
--- Raises: 22023 for nulls, an unknown capability, a role that does not exist, and the owner;
---         25001 if the transaction is not READ COMMITTED: what others have revoked would come back.
--- Notes:  Read privileges from a plain GRANT stay. A role without any can be dropped once it has
---         lost its last capability. Only the owner may call this.
+-- Raises: as grant_access.
+-- Notes:  Read privileges from a plain GRANT are kept. A role without them can be dropped after its
+--         last capability is revoked.
 create or replace function revoke_access(role name, capability text)
 returns void
 language plpgsql
@@ -31,5 +30,5 @@ end
 $$;
 
 comment on function revoke_access is
-  'Takes a capability back from a role; nothing happens if it had it not. Owner only. Errors: '
-  '22023, 25001 (not READ COMMITTED).';
+  'Revokes a capability from a role. Does nothing if the role does not have it. Only the owner may '
+  'call this. Errors: 22023; 25001 above READ COMMITTED.';

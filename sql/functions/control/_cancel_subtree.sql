@@ -1,13 +1,14 @@
--- _cancel_subtree: ends a job and all its descendants, whether they run or not, and answers how
--- many; null, and nothing is done, if it has any and must not.
+-- _cancel_subtree: cancels a job and its descendants, and returns the count. Returns null and
+-- changes nothing if there are descendants and cascade is false.
 --
--- Locks:  their rows, all at once; as _finish_jobs.
+-- Locks:  all their rows; as _finish_jobs.
 -- Raises: nothing.
--- Notes:  Looks again once it has the locks: until then children may come.
---         Others lock the jobs of a tree in their own order. So it takes at once all that do not
---         run, before a claim can have them, and waits for those that run only for a moment, less
---         than it takes to notice a deadlock. Then it lets go of all, and tries again. After two
---         seconds it waits as everybody does: two callers may each hold what the other one needs.
+-- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
+--         1. Lock the jobs that are not running, before a claim can take them.
+--         2. Wait for the others for less than the deadlock timeout. On a timeout, release all
+--            locks and start again. After two seconds, wait normally, because two callers may each
+--            hold an earlier lock that the other needs.
+--         3. Read the subtree again, because children can be added until their parent is locked.
 create or replace function _cancel_subtree(job_id bigint, cascade boolean)
 returns bigint
 language plpgsql
@@ -20,45 +21,45 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  patience constant text := current_setting('lock_timeout');
-  hurry_until constant timestamptz := clock_timestamp()
-    + least(nullif(patience::interval, '0'), interval '2 seconds');
-  hurries boolean;
-  family bigint[];
+  caller_timeout constant text := current_setting('lock_timeout');
+  retry_until constant timestamptz := clock_timestamp()
+    + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
+  may_retry boolean;
+  subtree bigint[];
   ended job[];
 begin
   loop
-    hurries := clock_timestamp() < hurry_until;
+    may_retry := clock_timestamp() < retry_until;
     begin
-      if hurries then
+      if may_retry then
         perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
       end if;
-      family := _subtree_ids(array[_cancel_subtree.job_id]);
+      subtree := _subtree_ids(array[_cancel_subtree.job_id]);
       loop
-        if cardinality(family) > 1 and not cascade then
-          perform set_config('lock_timeout', patience, true);
+        if cardinality(subtree) > 1 and not cascade then
+          perform set_config('lock_timeout', caller_timeout, true);
           return null;
         end if;
         perform from job j
-        where j.id = any (family) and j.lease_until is null
+        where j.id = any (subtree) and j.lease_until is null
         for update skip locked;
         perform
-        from unnest(family) u (id)
+        from unnest(subtree) u (id)
         cross join lateral (select from job j where j.id = u.id for update) locked;
         exit when not exists (
-          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(family));
-        family := _subtree_ids(array[_cancel_subtree.job_id]);
+          select unnest(_subtree_ids(array[_cancel_subtree.job_id])) except select unnest(subtree));
+        subtree := _subtree_ids(array[_cancel_subtree.job_id]);
       end loop;
-      perform set_config('lock_timeout', patience, true);
+      perform set_config('lock_timeout', caller_timeout, true);
       exit;
     exception when lock_not_available then
-      if not hurries then
+      if not may_retry then
         raise;
       end if;
     end;
   end loop;
   with removed as (
-    delete from job j where j.id = any (family) returning j
+    delete from job j where j.id = any (subtree) returning j
   )
   select array_agg(r.j) into ended from removed r;
   if ended is null then
@@ -70,4 +71,4 @@ end
 $$;
 
 comment on function _cancel_subtree is
-  'Cancels a job and its descendants; answers how many, null if it must not. Private.';
+  'Cancels a job and its descendants, and returns the count. Private.';

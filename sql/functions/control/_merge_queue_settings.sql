@@ -1,10 +1,9 @@
--- _merge_queue_settings: the settings of a queue, made from given ones, from those before, and from the
--- defaults.
+-- _merge_queue_settings: applies and validates changes to the settings of a queue.
 --
 -- Locks:  none; callers hold _lock_queue_table.
--- Raises: 22023 for bad values and unknown settings in reset; JQ001 no such dead letter queue;
---         JQ004 dead letters would go round in a circle.
--- Notes:  The one place that knows the defaults. before is null for a new queue.
+-- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
+--         would form a cycle.
+-- Notes:  A null argument keeps the value that _reset_queue_settings returns.
 create or replace function _merge_queue_settings(
   before queue,
   max_attempts integer,
@@ -44,7 +43,7 @@ begin
     raise exception 'max_payload is out of range'
       using errcode = '22023',
         detail = format('max_payload = %s', max_payload),
-        hint = 'It is 1 to 268435455 bytes, the most a jsonb value holds.';
+        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
   end if;
   perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
 
@@ -71,35 +70,33 @@ begin
   if dead_letter_queue is not null then
     s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
     if exists (
-      with recursive way (id) as (
+      with recursive chain (id) as (
         select s.dead_letter_queue_id
         union
-        select q.dead_letter_queue_id from way w join queue q on q.id = w.id and q.current
+        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
       )
-      select from way w where w.id = s.id)
+      select from chain w where w.id = s.id)
     then
-      raise exception 'dead letters would go round in a circle'
+      raise exception 'dead_letter_queue would create a cycle'
         using errcode = 'JQ004',
           detail = format('dead_letter_queue "%s"', dead_letter_queue),
-          hint = 'Name a queue whose own dead letters do not come back to this one.';
+          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
     end if;
   end if;
   if s.group_limit > 1 and _policy_serializes(s.policy) then
-    raise exception 'the policy lets one job of a key run'
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
       using errcode = '22023',
-        detail = format('policy = "%s", group_limit = %s', s.policy, s.group_limit),
-        hint = 'Reset one of the two.';
+        detail = format('group_limit = %s', s.group_limit),
+        hint = 'Reset policy or group_limit.';
   end if;
   if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
-    raise exception 'dead letters cannot block a group'
+    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
       using errcode = '22023',
-        detail = 'dead_group = "block", with a dead_letter_queue',
-        hint = 'Reset one of the two: only what stays among the dead blocks.';
+        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
   end if;
   return s;
 end
 $$;
 
 comment on function _merge_queue_settings is
-  'Settings of a queue after a change: what is given, else the default where reset names it or '
-  'the queue is new, else what was before. Private.';
+  'Applies and validates changes to the settings of a queue. Private.';

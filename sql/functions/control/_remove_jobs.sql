@@ -1,9 +1,9 @@
--- _remove_jobs: removes the jobs of a queue, of which nothing is kept; those that run only if
--- wanted.
+-- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
+-- are deleted only if `running` is true.
 --
 -- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
 -- Raises: nothing.
--- Notes:  Their children elsewhere go on, as jobs without a parent.
+-- Notes:  Their children in other queues continue without a parent.
 create or replace function _remove_jobs(queue_id bigint, running boolean)
 returns bigint
 language plpgsql
@@ -16,31 +16,33 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  gone bigint[];
+  ids bigint[];
   linked bigint[];
-  ends loose_end[];
+  items loose_end[];
 begin
   with removed as (
     delete from job j
     where j.id = any (array(
       select x.id
       from job x
-      where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
+      where x.lane_id between _first_lane(_remove_jobs.queue_id)
+          and _last_lane(_remove_jobs.queue_id)
         and x.lane_id > 0
         and (running or x.lease_until is null or x.lease_until <= clock)
       order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
       for update
     ))
     returning j.id, j.linked,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as loose
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )
   select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
-    array_agg(r.loose) filter (where (r.loose).job_id > 0)
-  into gone, linked, ends
+    array_agg(r.item) filter (where (r.item).job_id > 0)
+  into ids, linked, items
   from removed r;
-  perform _clean_up_jobs('cancelled', ends, linked, gone);
-  return coalesce(cardinality(gone), 0)::bigint;
+  perform _clean_up_jobs('cancelled', items, linked, ids);
+  return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
 
-comment on function _remove_jobs is 'Removes the jobs of a queue; answers how many. Private.';
+comment on function _remove_jobs is
+  'Deletes the jobs of a queue without history, and returns the count. Private.';

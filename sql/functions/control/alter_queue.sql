@@ -1,12 +1,8 @@
--- alter_queue: changes settings of a queue, for the jobs that are enqueued from then on.
+-- alter_queue: changes the settings of a queue by adding a new version of them.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue or dead letter queue; 22023 for bad settings; JQ004 if dead letters
---         would go round in a circle; JQ005 unknown option; 25001 with a dead letter queue if
---         the transaction is not READ COMMITTED.
--- Notes:  Null leaves a setting as it is; reset names those that go back to their default. Jobs
---         keep the settings they were enqueued under, but notify, keep_dead and dead_letter_queue
---         are the queue's own and hold at once.
+-- Raises: JQ001 no such queue; as _merge_queue_settings; JQ005 unknown option; 25001 if
+--         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
   queue text,
   max_attempts integer default null,
@@ -40,41 +36,42 @@ as $$
 #variable_conflict use_variable
 declare
   before queue;
-  made queue;
+  updated queue;
 begin
   perform _check_caller('alter_queue');
   perform _lock_queue_table(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_options(options);
-  made := _merge_queue_settings(before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  updated := _merge_queue_settings(
+    before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, reset);
-  if made is not distinct from before then
+  if updated is not distinct from before then
     return false;
   end if;
   update queue q set current = false where q.version = before.version;
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*);
-  if (made.max_running, made.rate_limit, made.rate_interval)
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim counts anew.
-    delete from throttle t where t.queue_id = made.id;
+    -- The next claim recomputes the usage.
+    delete from throttle t where t.queue_id = updated.id;
   end if;
-  if made.group_limit > before.group_limit then
-    -- What is left over is for the housekeeping of claims.
-    perform _defer_group_unparks(made);
-    perform _retry_unparks(made.id, 1000);
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _defer_group_unparks(updated);
+    perform _retry_unparks(updated.id, 1000);
   end if;
   return true;
 end
 $$;
 
 comment on function alter_queue is
-  'Changes settings of a queue. Null leaves one as it is; reset names those to put back to their '
-  'default, as in reset => ''{expires_in}''. Live jobs keep the settings they have, except that '
-  'notify, keep_dead and dead_letter_queue hold at once. Settings as in create_queue. Answers '
-  'whether anything changed. Errors: JQ001, JQ004, JQ005, 22023; 25001 with a '
-  'dead_letter_queue above READ COMMITTED.';
+  'Changes the settings of a queue; see create_queue. A null argument leaves its setting '
+  'unchanged. reset lists settings to restore to their defaults, as in reset => ''{expires_in}''. '
+  'Existing jobs keep the settings they were enqueued with, but notify, keep_dead and '
+  'dead_letter_queue apply immediately. Returns whether anything changed. Errors: JQ001, JQ004, '
+  'JQ005, 22023; 25001 if dead_letter_queue is given above READ COMMITTED.';

@@ -1,9 +1,9 @@
--- cancel: ends a job that nobody wants any more, also while it runs.
+-- cancel: cancels a job, even if it is running.
 --
 -- Locks:  as _cancel_subtree.
 -- Raises: 22023 for nulls.
--- Notes:  A running handler learns it from its next heartbeat or ack: 'gone'. The job becomes
---         history if its queue keeps any. Looks again if a producer has just replaced it.
+-- Notes:  The job is recorded in history if its queue keeps any. The loop retries if a producer
+--         replaces the job concurrently.
 create or replace function cancel(job_id bigint, cascade boolean default false)
 returns text
 language plpgsql
@@ -32,7 +32,7 @@ end
 $$;
 
 comment on function cancel is
-  'Ends a job, whether it runs or not; a running handler is told ''gone'' by its next heartbeat '
-  'or ack. With cascade its descendants too. Answers ''cancelled'', ''has children'' (unfinished '
-  'ones, and no cascade: nothing is done), or ''gone'' if there is no such live job. Errors: '
-  '22023.';
+  'Cancels a job, and with cascade its descendants. If the job is running, its next heartbeat or '
+  'ack returns ''gone''. Returns ''cancelled'', ''gone'' if there is no such live job, or ''has '
+  'children'' without changing anything if it has unfinished children and cascade is false. '
+  'Errors: 22023.';

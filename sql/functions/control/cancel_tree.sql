@@ -1,8 +1,8 @@
--- cancel_tree: ends a whole tree of jobs, whichever member of it is named.
+-- cancel_tree: cancels the whole tree that a job belongs to.
 --
 -- Locks:  as _cancel_subtree.
 -- Raises: 22023 for null.
--- Notes:  If the root is gone, what is left below the job itself ends.
+-- Notes:  If the root no longer exists, cancels the given job and its descendants.
 create or replace function cancel_tree(job_id bigint)
 returns bigint
 language plpgsql
@@ -29,5 +29,5 @@ end
 $$;
 
 comment on function cancel_tree is
-  'Ends all live jobs of the tree that the job belongs to, from its root, whether they run or not. '
-  'Answers how many; 0 if there is no such live job. Errors: 22023.';
+  'Cancels all live jobs, including running ones, in the tree that the job belongs to. Returns the '
+  'number cancelled, or 0 if there is no such live job. Errors: 22023.';

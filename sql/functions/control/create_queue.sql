@@ -1,10 +1,9 @@
--- create_queue: makes a queue, unless one of that name is there already.
+-- create_queue: creates a queue if it does not exist.
 --
--- Locks:  as _lock_queue_table, if there is none.
--- Raises: 22023 for a bad name or setting; JQ001 no such dead letter queue; JQ005 unknown option;
---         25001 if it has a dead letter queue and the transaction is not READ COMMITTED.
--- Notes:  Null for a setting means its default. A queue that is there is left unchanged, so that
---         deploy scripts may call this each time.
+-- Locks:  as _lock_queue_table, unless the queue exists.
+-- Raises: 22023 for an invalid name or setting; JQ001 no such dead-letter queue; JQ005 unknown
+--         option; 25001 if dead_letter_queue is given above READ COMMITTED.
+-- Notes:  An existing queue is left unchanged, so every deployment can repeat the call.
 create or replace function create_queue(
   queue text,
   max_attempts integer default null,
@@ -36,12 +35,13 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  made queue;
+  created queue;
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_options(options);
-  made := _merge_queue_settings(null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
+  created := _merge_queue_settings(
+    null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
     dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
     notify, max_payload, '{}');
@@ -51,29 +51,30 @@ begin
   perform _lock_queue_table(linking => dead_letter_queue is not null);
   if dead_letter_queue is not null then
     -- It may have been dropped before the lock was granted.
-    made.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
   end if;
-  made.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  made.id := nextval(pg_get_serial_sequence('queue', 'id'));
-  made.current := true;
-  made.name := queue;
-  made.paused := false;
-  made.created_at := _now();
-  insert into queue overriding system value values (made.*)
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
     return false;
   end if;
-  insert into lane (id) values (_lane_id(made.id));
+  insert into lane (id) values (_lane_id(created.id));
   return true;
 end
 $$;
 
 comment on function create_queue is
-  'Makes a queue. Name: 1 to 100 bytes of ASCII letters, digits and _ - . : /, the '
-  'beginning "pgq." is reserved. Settings and defaults: max_attempts 5 runs, visibility_timeout '
-  '30 s, retry_backoff exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, '
-  'retry_jitter [0.8,1.2], expires_in none, keep_done 0 (no history of done jobs), keep_dead 14 '
-  'days, dead_letter_queue none (dead jobs go to dead_jobs), notify true, max_payload 1048576 '
-  'bytes. Answers true if made, false if it was there (left unchanged). Errors: 22023, JQ001, '
-  'JQ005; 25001 with a dead_letter_queue above READ COMMITTED.';
+  'Creates a queue. Returns false and changes nothing if it already exists. The name has 1 to 100 '
+  'ASCII letters, digits or the characters _ - . : / and must not start with "pgq.". The view '
+  'queues describes the settings. Defaults: max_attempts 5, visibility_timeout 30 s, retry_backoff '
+  'exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, retry_jitter [0.8,1.2], '
+  'expires_in none, keep_done 0 (no history), keep_dead 14 days, dead_letter_queue none (dead jobs '
+  'go to dead_jobs), policy standard, max_running none, rate_limit none, rate_interval 1 s, '
+  'group_limit 1, dead_group skip, notify true, max_payload 1048576 bytes. Errors: 22023, JQ001, '
+  'JQ005; 25001 if dead_letter_queue is given above READ COMMITTED.';

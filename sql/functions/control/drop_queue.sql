@@ -1,12 +1,12 @@
--- drop_queue: removes a queue, with force also its live jobs, running ones included.
+-- drop_queue: drops a queue, and with force its live jobs.
 --
 -- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
 --         _remove_jobs; then its rows of lane, mark, throttle and passed_over.
--- Raises: JQ001 no such queue; JQ004 it has jobs, or is the dead letter queue of another; 22023 for
---         nulls; 25001 if the transaction is not READ COMMITTED.
--- Notes:  Dead and done jobs stay for as long as its settings said. What a producer commits that
---         was open meanwhile belongs to no queue any more: sweep puts it among the dead, reason
---         'queue dropped'. The old settings stay in table queue, for these rows.
+-- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
+--         for nulls; 25001 above READ COMMITTED.
+-- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
+--         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
+--         them.
 create or replace function drop_queue(queue text, force boolean default false)
 returns bigint
 language plpgsql
@@ -31,10 +31,10 @@ begin
   target := _find_queue(queue);
   select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
   if found then
-    raise exception 'the queue takes the dead letters of another'
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
       using errcode = 'JQ004',
-        detail = format('queue "%s", dead letters of "%s"', queue, other),
-        hint = 'Give that one another dead_letter_queue with alter_queue first.';
+        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
   end if;
   if not force and exists (
     select from job j
@@ -43,7 +43,7 @@ begin
     raise exception 'the queue has jobs'
       using errcode = 'JQ004',
         detail = format('queue "%s"', queue),
-        hint = 'Let them finish, or drop it with force => true.';
+        hint = 'Wait for the jobs to finish, or use force => true.';
   end if;
   update queue q set current = false where q.version = target.version;
   delete from subscription s where s.queue_id = target.id;
@@ -61,6 +61,7 @@ end
 $$;
 
 comment on function drop_queue is
-  'Removes a queue and its subscriptions. With force its live jobs go too, running ones included; '
-  'without, it must have none. Dead and done jobs stay for their time. Answers how many jobs went. '
-  'Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.';
+  'Drops a queue and its subscriptions. The queue must have no live jobs unless force is true, '
+  'which deletes them, including running ones. Dead and done jobs remain until their retention '
+  'ends. Returns the number of jobs deleted. Errors: JQ001, JQ004, 22023; 25001 above READ '
+  'COMMITTED.';

@@ -1,8 +1,8 @@
--- pause_children: holds the children of a job back until resume_children.
+-- pause_children: suspends the children of a job.
 --
 -- Locks:  as suspend, for each.
 -- Raises: 22023 for null.
--- Notes:  Children that run go on: a lease that runs out could not be swept otherwise.
+-- Notes:  Running children are not suspended, because sweeps could not find their expired leases.
 create or replace function pause_children(job_id bigint)
 returns bigint
 language plpgsql
@@ -36,5 +36,5 @@ end
 $$;
 
 comment on function pause_children is
-  'Holds back the children of a job that do not run, until resume_children or resume. Answers how '
-  'many. Errors: 22023.';
+  'Suspends the children of a job that are not running, until resume_children or resume. Returns '
+  'the number suspended. Errors: 22023.';

@@ -1,8 +1,8 @@
--- pause_queue: claims of the queue find nothing from now on. Running jobs go on, enqueue works.
+-- pause_queue: stops claims from a queue until resume_queue.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Stored: it outlives restarts. A claim whose statement began earlier may still take jobs.
+-- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
 returns boolean
 language plpgsql
@@ -22,5 +22,5 @@ end
 $$;
 
 comment on function pause_queue is
-  'From now on claims of the queue find nothing; running jobs go on and enqueue works. Answers '
-  'false if it was paused already. Errors: JQ001, 22023.';
+  'Pauses a queue, so that claims return no jobs. Running jobs and enqueue are not affected. '
+  'Returns false if the queue was already paused. Errors: JQ001, 22023.';

@@ -1,9 +1,9 @@
--- promote: lets a scheduled or retrying job run now.
+-- promote: makes a scheduled job ready now.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
--- Notes:  Looks again if somebody has given the job another priority meanwhile, or replaced it: its
---         new run_at must be announced in the lane that it is in.
+-- Notes:  The loop retries if the job is reprioritized or replaced concurrently, because the
+--         transaction must be registered in the job's current lane.
 create or replace function promote(job_id bigint)
 returns text
 language plpgsql
@@ -43,6 +43,6 @@ end
 $$;
 
 comment on function promote is
-  'Lets a job that waits for its run time, or for its retry, run now. Answers ''promoted'', or the '
-  'state that stood in the way: ''ready'', ''running'', ''suspended'', ''gone''. A job '
-  'whose lease ran out counts as running until it is swept. Errors: 22023.';
+  'Makes a job that is waiting for its run time or retry ready now. Returns ''promoted'', or the '
+  'job''s state if it was not scheduled: ''ready'', ''waiting'', ''running'', ''suspended'' or '
+  '''gone''. A job with an expired lease counts as running until it is swept. Errors: 22023.';

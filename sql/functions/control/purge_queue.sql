@@ -1,9 +1,8 @@
--- purge_queue: removes every job of a queue that does not run.
+-- purge_queue: deletes all jobs of a queue that are not running.
 --
--- Locks:  as _remove_jobs; those that a claim is just taking are waited for and then left alone.
+-- Locks:  as _remove_jobs. Waits for a concurrent claim and then skips its jobs.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Nothing of them is kept, neither as history nor as dead jobs. For those that wait for
---         them they are cancelled.
+-- Notes:  Parents and dependents see the deleted jobs as cancelled.
 create or replace function purge_queue(queue text)
 returns bigint
 language plpgsql
@@ -18,5 +17,5 @@ end
 $$;
 
 comment on function purge_queue is
-  'Removes every job of the queue that does not run: ready (also if its lease ran '
-  'out), scheduled, suspended. Nothing of them is kept. Answers how many. Errors: JQ001, 22023.';
+  'Deletes all live jobs of a queue that are not running, including those with an expired lease. '
+  'They are not kept as done or dead jobs. Returns the number deleted. Errors: JQ001, 22023.';

@@ -1,10 +1,10 @@
--- reprioritize: moves a job that does not run to another priority.
+-- reprioritize: changes the priority of a job that is not running.
 --
 -- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
 -- Raises: 22023 for nulls and a priority out of range.
--- Notes:  A ready job joins the end of its new lane, with a fresh run_at: claims do not look behind
---         the mark. A running one stays: its retry would come back into a lane in which nobody has
---         announced it. Looks again if a producer has just replaced the job.
+-- Notes:  A ready job gets a new run_at, because claims do not scan behind the watermark of its new
+--         lane. A running job cannot move: its retry would enter a lane in which the worker is not
+--         registered. The loop retries if a producer replaces the job concurrently.
 create or replace function reprioritize(job_id bigint, priority integer)
 returns text
 language plpgsql
@@ -28,7 +28,7 @@ begin
     raise exception 'priority is out of range'
       using errcode = '22023',
         detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
+        hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
   loop
     select _lane_id(_queue_of(j.lane_id), priority), j.lane_id, j.group_key is not null,
@@ -57,7 +57,7 @@ end
 $$;
 
 comment on function reprioritize is
-  'Gives a job that does not run another priority; a ready one joins the end of it. Answers '
-  '''reprioritized'', or its state if nothing changed: ''running'', ''ready'', ''scheduled'', '
-  '''suspended'', ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
+  'Changes the priority of a job that is not running. A ready job goes behind the ready jobs of '
+  'its new priority. Returns ''reprioritized'', or the job''s state if nothing changed: '
+  '''running'', ''ready'', ''scheduled'', ''waiting'', ''suspended'' or ''gone''. A job with an '
+  'expired lease counts as running until it is swept. Errors: 22023.';

@@ -1,9 +1,9 @@
--- resume: lets a suspended job run again, at its old run time or now.
+-- resume: resumes a suspended job.
 --
 -- Locks:  the job's row; a producer's locks in its lane (_register_producer).
 -- Raises: 22023 for null.
--- Notes:  Looks again, as promote does. In its group it has its old place in the line. One that was
---         held because it had lost another job (on_dead) runs all the same.
+-- Notes:  The job keeps its position in its group. A job held by on_dead = 'hold' runs despite its
+--         failed dependency. The loop retries as in promote.
 create or replace function resume(job_id bigint)
 returns text
 language plpgsql
@@ -46,6 +46,6 @@ end
 $$;
 
 comment on function resume is
-  'Lets a suspended job run again, at the run time that it had, or now if that is past. Answers '
-  '''resumed'', or its state if it was not suspended: ''ready'', ''scheduled'', ''waiting'', '
-  '''running'' or ''gone''. Errors: 22023.';
+  'Resumes a suspended job at its original run time, or now if that has passed. Returns '
+  '''resumed'', or the job''s state if it was not suspended: ''ready'', ''scheduled'', '
+  '''waiting'', ''running'' or ''gone''. Errors: 22023.';

@@ -1,8 +1,7 @@
--- resume_children: lets the suspended children of a job run again.
+-- resume_children: resumes the suspended children of a job.
 --
 -- Locks:  as resume, for each.
 -- Raises: 22023 for null.
--- Notes:  Also those that were suspended one by one.
 create or replace function resume_children(job_id bigint)
 returns bigint
 language plpgsql
@@ -35,4 +34,5 @@ end
 $$;
 
 comment on function resume_children is
-  'Lets the suspended children of a job run again. Answers how many. Errors: 22023.';
+  'Resumes the suspended children of a job, including those suspended individually. Returns the '
+  'number resumed. Errors: 22023.';

@@ -1,4 +1,4 @@
--- resume_queue: lets a paused queue be claimed from again, and wakes its idle consumers.
+-- resume_queue: resumes a paused queue.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
@@ -25,5 +25,5 @@ end
 $$;
 
 comment on function resume_queue is
-  'Ends a pause_queue and wakes idle consumers. Answers false if the queue was not paused. '
+  'Resumes a paused queue and notifies idle consumers. Returns false if the queue was not paused. '
   'Errors: JQ001, 22023.';

@@ -1,10 +1,10 @@
--- suspend: holds a job back until resume.
+-- suspend: prevents a job from being claimed until resume.
 --
 -- Locks:  the job's row; as _unpark_group_jobs.
 -- Raises: 22023 for null.
--- Notes:  Its run_at becomes infinity, outside every scan: any number of suspended jobs costs
---         claims nothing. In a group it is out of the line, and the next one may run. Looks again
---         if a producer has just replaced the job.
+-- Notes:  run_at becomes infinity, which claims never scan, so suspended jobs do not slow them. The
+--         next job of the group may run. The loop retries if a producer replaces the job
+--         concurrently.
 create or replace function suspend(job_id bigint)
 returns text
 language plpgsql
@@ -18,7 +18,7 @@ set jit = off
 as $$
 declare
   state text;
-  ends loose_end[];
+  items loose_end[];
 begin
   perform _check_caller('suspend');
   loop
@@ -31,9 +31,9 @@ begin
     where j.id = suspend.job_id
       and j.lease_until is null
       and (j.run_at < 'infinity' or _is_parked(j.turn))
-    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into ends;
+    returning array[_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)] into items;
     if found then
-      perform _unpark_group_jobs(ends);
+      perform _unpark_group_jobs(items);
       return 'suspended';
     end if;
     state := _job_state(job_id);
@@ -44,6 +44,6 @@ end
 $$;
 
 comment on function suspend is
-  'Holds a job back until resume; expires_at still counts. Answers ''suspended'' (also if it was), '
-  '''running'' or ''gone''. A job whose lease ran out counts as running until it is swept. '
-  'Errors: 22023.';
+  'Prevents a job from being claimed until resume. The job can still expire. Returns ''suspended'' '
+  '(also if it already was), ''running'' or ''gone''. A job with an expired lease counts as '
+  'running until it is swept. Errors: 22023.';

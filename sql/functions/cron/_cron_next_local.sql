@@ -1,12 +1,11 @@
--- _cron_next_local: the first time after another at which a cron expression is due, on a clock that is
--- never changed. times: what _parse_cron answers.
+-- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
+-- is the result of _parse_cron.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Goes from month to month, not from minute to minute: the days of a month that are due
---         are one mask. 40 years are enough to find the rarest day, a 29th of February that is
---         some weekday; what has not come by then never will, as `0 0 30 2 *`: null.
---         34630287489 has a one in each seventh bit: it repeats a week.
+-- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
+--         February 29 on a given weekday, occurs within 40 years, so the search stops there.
+--         34630287489 has every seventh bit set: multiplying by it repeats the weekday mask.
 create or replace function _cron_next_local(times bigint[], after timestamp)
 returns timestamp
 language plpgsql
@@ -47,7 +46,7 @@ begin
         return make_timestamp(year, month, found_day, hour, minute, 0);
       end if;
     end if;
-    -- Any day from the first on is later than the one it began with.
+    -- In later months, every day is after the start.
     day := 0;
     year := year + month / 12;
     month := month % 12 + 1;
@@ -57,5 +56,4 @@ end
 $$;
 
 comment on function _cron_next_local is
-  'First time after another at which a parsed cron expression is due, without regard to time '
-  'zones; null: never. Private.';
+  'Returns the next local time at which a cron expression matches, or null. Private.';

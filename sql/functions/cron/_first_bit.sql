@@ -1,4 +1,4 @@
--- _first_bit: the place of the lowest bit that is set in a mask, from `start` on; null: none is.
+-- _first_bit: returns the position of the lowest set bit at or after start, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12,4 +12,4 @@ return case
 end;
 
 comment on function _first_bit is
-  'Place of the lowest set bit from `start` on; null if there is none. Private.';
+  'Returns the position of the lowest set bit at or after start, or null. Private.';

@@ -35,8 +35,10 @@ begin
     raise exception 'cron expression is not valid'
       using errcode = '22023',
         detail = format('"%s" has %s fields', left(cron, 200), cardinality(fields)),
-        hint = 'It has five: minute, hour, day of month, month, day of week; or it is @hourly, '
-          '@daily, @midnight, @weekly, @monthly, @yearly or @annually. For seconds use every.';
+        hint =
+          'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
+          '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
+          'every.';
   end if;
   for i in 1..5 loop
     masks[i] := _parse_cron_field(fields[i], i);

@@ -53,8 +53,8 @@ begin
             (array['minute', 'hour', 'day of month', 'month', 'day of week'])[field_number],
             left(term, 200)),
           hint = format(
-            'It is %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2); '
-              'L, W, # and ? are not known.',
+            'Use %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2); '
+              'L, W, # and ? are not supported.',
             lowest, highest, ' or a name such as ' || names[2]);
     end if;
     if step is null then

@@ -1,5 +1,5 @@
--- _utc_offset_change: the instant, after `since` and not after `until`, at which a time zone changes its
--- offset. There must be one.
+-- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
+-- change in (since, until].
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -26,4 +26,4 @@ end
 $$;
 
 comment on function _utc_offset_change is
-  'Instant in a span at which a time zone changes its offset. Private.';
+  'Returns the time at which a time zone changes its UTC offset. Private.';

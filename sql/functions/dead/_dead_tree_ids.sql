@@ -1,9 +1,10 @@
--- _dead_tree_ids: dead jobs, and all that belong to their trees as far as these are dead: from the
--- highest dead ancestor down. The given ones come first.
+-- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
+-- at the highest dead ancestor.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Without orphans those are left out whose tree hangs from a job that is gone.
+-- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
+--         omitted if its top job has a parent that no longer exists.
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -17,14 +18,14 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  family bigint[];
+  members bigint[];
 begin
   if not exists (
     select from dead_job d where d.id = any (ids) and num_nonnulls(d.linked, d.parent_id) > 0)
   then
     return ids;
   end if;
-  family := array(
+  members := array(
     with recursive up (id, parent_id) as (
       select d.id, d.parent_id from dead_job d where d.id = any (ids)
       union
@@ -48,9 +49,10 @@ begin
       cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
     )
     select d.id from down d order by d.id);
-  return case when orphans then ids || array(select unnest(family) except select unnest(ids))
-    else family end;
+  return case when orphans then ids || array(select unnest(members) except select unnest(ids))
+    else members end;
 end
 $$;
 
-comment on function _dead_tree_ids is 'Dead jobs and what is dead of their trees. Private.';
+comment on function _dead_tree_ids is
+  'Returns the given dead jobs and the dead members of their trees. Private.';

@@ -1,11 +1,10 @@
--- _lock_dead_jobs: the dead jobs that redrive and discard_dead are about, locked.
+-- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them.
+-- Locks:  rows of dead_job in id order; for a whole queue, skips locked rows.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
 --         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
--- Notes:  A dropped queue can be named too, as long as no other has its name: its dead are still
---         there to be discarded.
---         Those that died in one instant come in no order: sorting them by id read all of them.
+-- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
+--         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
 language plpgsql
@@ -22,16 +21,17 @@ declare
   missing bigint;
 begin
   if num_nonnulls(dead_ids, queue) <> 1 then
-    raise exception 'give either dead_ids or queue' using errcode = '22023';
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
   end if;
   if exists (select from unnest(dead_ids) u (id) where u.id is null) then
-    raise exception 'dead_ids must not hold nulls' using errcode = '22023';
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
   end if;
   if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   if n is not null and queue is null then
-    raise exception 'n is for a whole queue' using errcode = '22023';
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
   end if;
   if queue is not null then
     select q.id into target
@@ -62,11 +62,11 @@ begin
     raise exception 'no such dead job'
       using errcode = 'JQ003',
         detail = format('job %s', missing),
-        hint = 'It never died, or was redriven, discarded or purged meanwhile. Nothing was done.';
+        hint = 'The job may have been redriven, discarded or purged. No job was changed.';
   end if;
   return ids;
 end
 $$;
 
 comment on function _lock_dead_jobs is
-  'Ids of the named dead jobs, or of the first n of a queue, locked, ascending. Private.';
+  'Locks the given dead jobs, or the oldest n of a queue, and returns sorted ids. Private.';

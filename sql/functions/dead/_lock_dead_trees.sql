@@ -1,7 +1,7 @@
--- _lock_dead_trees: dead jobs of a queue that are locked already, with their families, ascending;
--- without those that cannot come back whole.
+-- _lock_dead_trees: extends locked dead jobs to their whole trees and returns sorted ids. Omits
+-- trees that cannot be redriven completely.
 --
--- Locks:  the dead rows, skipping those that others hold: they are redriving the same tree.
+-- Locks:  rows of dead_job, skipping those that a concurrent redrive has locked.
 -- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
@@ -14,14 +14,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  family constant bigint[] := _dead_tree_ids(ids, orphans => false);
+  members constant bigint[] := _dead_tree_ids(ids, orphans => false);
   locked bigint[];
 begin
-  if family = ids then
+  if members = ids then
     return ids;
   end if;
   locked := array(
-    select d.id from dead_job d where d.id = any (family) order by d.id for update skip locked);
+    select d.id from dead_job d where d.id = any (members) order by d.id for update skip locked);
   return array(
     select d.id
     from dead_job d
@@ -29,9 +29,10 @@ begin
       and coalesce(d.tree_id, d.id) <> all (array(
         select coalesce(x.tree_id, x.id)
         from dead_job x
-        where x.id = any (array(select unnest(family) except select unnest(locked)))))
+        where x.id = any (array(select unnest(members) except select unnest(locked)))))
     order by d.id);
 end
 $$;
 
-comment on function _lock_dead_trees is 'Dead jobs with their families, if all can be had. Private.';
+comment on function _lock_dead_trees is
+  'Extends locked dead jobs to their whole trees and returns sorted ids. Private.';

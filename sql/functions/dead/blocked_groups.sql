@@ -1,4 +1,4 @@
--- blocked_groups: the groups that wait because one of their jobs died.
+-- blocked_groups: returns the dead jobs that block their group.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -25,5 +25,5 @@ end
 $$;
 
 comment on function blocked_groups is
-  'Dead jobs that block their group (dead_group ''block''): (queue, group_key, job_id, error, '
-  'dead_at), by queue and group. unblock_group, redrive or discard_dead lets the group go on.';
+  'Returns the dead jobs that block their group (dead_group ''block''), sorted by queue and group. '
+  'Use unblock_group, redrive or discard_dead to unblock a group.';

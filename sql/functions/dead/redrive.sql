@@ -1,15 +1,13 @@
--- redrive: brings dead jobs back to life, under their old ids, with all their attempts before them.
+-- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  the dead rows, in id order; those of a whole queue only if nobody else holds them. A
---         producer's locks in their lanes (_register_producer). As _restore_links.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, n < 0, n
---         without a queue and dry_run null; JQ001 no such queue, or the queue of a job is gone;
---         JQ003 if one of dead_ids is not dead, or its parent has ended.
--- Notes:  All or none. A tree comes back whole, as far as it is dead, whichever member is named; of
---         a whole queue only trees whose parent has not ended. The token goes on from where it was,
---         so a worker that still holds the old lease stays locked out. The dedup key is dropped:
---         somebody else may hold it by now. Expiry counts anew from now. In its group a job has its
---         old place in the line.
+-- Locks:  as _lock_dead_jobs, _register_producer and _restore_links.
+-- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
+--         if a job's parent has ended.
+-- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
+--         redriven, trees whose parent has ended are skipped.
+--         A job keeps its token, so a worker with the old lease remains fenced out, and its
+--         position in its group. It loses its dedup key, which another job may now hold. Expiry
+--         restarts from now.
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -30,7 +28,7 @@ as $$
 declare
   wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
   ids bigint[];
-  id_in_question bigint;
+  orphan_id bigint;
   lane bigint;
   ordered boolean;
   linked boolean;
@@ -44,15 +42,15 @@ begin
   if queue is not null then
     ids := _lock_dead_trees(ids);
   end if;
-  select x.id into id_in_question
+  select x.id into orphan_id
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
   where not exists (select from queue q where q.id = x.queue_id and q.current)
   order by x.id
   limit 1;
   if found then
-    raise exception 'the queue of a job is gone'
+    raise exception 'cannot redrive a job whose queue was dropped'
       using errcode = 'JQ001',
-        detail = format('job %s', id_in_question),
+        detail = format('job %s', orphan_id),
         hint = 'Discard it, or enqueue its payload into another queue.';
   end if;
 
@@ -80,7 +78,8 @@ begin
     overriding system value
     select r.id, _lane_id(r.queue_id, r.priority), stamp,
       case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null, r.token, 0, r.error,
+      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null,
+      r.token, 0, r.error,
       stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
       coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
       r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
@@ -102,7 +101,7 @@ end
 $$;
 
 comment on function redrive is
-  'Brings dead jobs back: those named, or the n (null: all) of a queue that died first. Same ids, '
-  'all attempts anew, redrives raised by one, dedup key dropped. All or none; with dry_run '
-  'nothing changes. Answers one row per job: (ordinal from 1, job_id, outcome ''redriven''). '
-  'Errors: JQ001, JQ003, 22023.';
+  'Requeues the given dead jobs, or the oldest n dead jobs of a queue (all if n is null). Each job '
+  'keeps its id, restarts its attempts, increments redrives and loses its dedup key. The call is '
+  'atomic; with dry_run it changes nothing. Returns one row per job: ordinal (from 1), job_id and '
+  'the outcome ''redriven''. Errors: JQ001, JQ003, 22023.';

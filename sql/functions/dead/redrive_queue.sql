@@ -1,13 +1,11 @@
--- redrive_queue: replays the dead letters that wait in a dead letter queue: each becomes a new job
--- in the queue in which it died.
+-- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the letters, skipping those that others hold; as enqueue in the queues of origin, and as
---         _record_link_outcome for letters that others wait for.
+-- Locks:  the dead letters, skipping locked rows; as _enqueue_job and _clean_up_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
--- Notes:  All or none. Takes letters that are ready, in run order. Jobs that are no letters are
---         left alone. Payload and headers come back, with the queue's settings of today; the old
---         job's own settings, priority and dedup key are not in the letter. The letter is removed,
---         even where its queue keeps history.
+-- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
+--         original payload, headers and group, and the queue's current settings; a dead letter does
+--         not store job options, priority or dedup key. The dead letter leaves no history.
+--         As in redrive, a queue policy does not reject the job, which waits in its group instead.
 create or replace function redrive_queue(
   dead_letter_queue text,
   n integer default null,
@@ -39,7 +37,8 @@ begin
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
   if n < 0 then
-    raise exception 'n must not be negative' using errcode = '22023';
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   ordinal := 0;
   for letter in
@@ -89,7 +88,7 @@ end
 $$;
 
 comment on function redrive_queue is
-  'Replays the first n (null: all) ready dead letters of a dead letter queue, all or none: each '
-  'becomes a new job in the queue that it names. With dry_run nothing changes. Answers one row '
-  'per letter: (ordinal from 1, letter_id, queue, job_id of the new job, null in a dry run). '
-  'Errors: JQ001, JQ007, 22023, DETAIL naming the letter that cannot be replayed.';
+  'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
+  'a new job in its original queue. The call is atomic; with dry_run it changes nothing. Returns '
+  'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
+  'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';

@@ -1,9 +1,9 @@
--- unblock_group: lets a group go on whose dead job blocks it.
+-- unblock_group: unblocks a group that is blocked by dead jobs.
 --
 -- Locks:  the dead rows; as _unpark_group_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls.
--- Notes:  The dead jobs stay among the dead. To run one of them again instead, redrive it: it comes
---         before those that wait. discard_dead lets the group go on, too.
+-- Notes:  redrive and discard_dead also unblock the group. A redriven job runs before the waiting
+--         jobs.
 create or replace function unblock_group(queue text, group_key text)
 returns bigint
 language plpgsql
@@ -37,5 +37,5 @@ end
 $$;
 
 comment on function unblock_group is
-  'Lets a group go on that dead jobs block (dead_group ''block''); they stay among the dead. '
-  'Answers how many blocked it, 0 if none did. Errors: JQ001, 22023.';
+  'Unblocks a group that is blocked by dead jobs (dead_group ''block''). The jobs remain dead. '
+  'Returns the number of jobs that blocked the group. Errors: JQ001, 22023.';

@@ -1,10 +1,10 @@
--- _assign_key: enters the job that holds a dedup key, and its window, which begins at `since`.
+-- _assign_key: records the job that holds a dedup key, and opens its window at `since`.
 --
 -- Locks:  the key's row.
 -- Raises: nothing.
--- Notes:  A window that is open stays as it is: it began with the job that this one replaces. The
---         row of a key with windows is found from the end, as in _reserve_key; for others that would
---         only cost 20 us.
+-- Notes:  An open window is kept, because it began with the job that this one replaces.
+--         A key with windows is found by a backward scan, as in _reserve_key. For other keys a
+--         plain lookup is faster.
 create or replace function _assign_key(
   queue_id bigint,
   key text,
@@ -47,4 +47,5 @@ begin
 end
 $$;
 
-comment on function _assign_key is 'Enters the holder of a dedup key and its window. Private.';
+comment on function _assign_key is
+  'Records the job that holds a dedup key, and opens its window at `since`. Private.';

@@ -1,18 +1,17 @@
--- _assign_keys: _assign_key for the jobs of a batch that were just inserted without theirs. Answers for
--- the whole batch, as enqueue_many.
+-- _assign_keys: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.
 --
--- job_ids: the new ones, ascending. places: which items of the batch they are. keys and holders: of
--- all items; a null holder: none had the key before. Without keys all are new.
---
--- Locks:  the rows of the jobs and the keys, which are the caller's.
+-- Locks:  the rows of the jobs and keys, which the caller already holds.
 -- Raises: nothing.
--- Notes:  width_bucket finds a row's element in a sorted array.
+-- Notes:  job_ids lists the new jobs in ascending order, and indexes their positions in the batch.
+--         keys and holders have one element for every item; a null holder means that the key was
+--         free. If keys is null, every item is new.
+--         width_bucket does a binary search in a sorted array.
 create or replace function _assign_keys(
   queue_id bigint,
   job_ids bigint[],
   keys text[],
   holders bigint[],
-  places bigint[]
+  indexes bigint[]
 )
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
@@ -25,8 +24,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  new_keys constant text[] := _array_select(keys, places);
-  rows tid[];
+  new_keys constant text[] := _array_select(keys, indexes);
+  ctids tid[];
   ids bigint[];
 begin
   if keys is null then
@@ -38,7 +37,7 @@ begin
   set dedup_key = new_keys[width_bucket(j.id, job_ids)]
   where j.id = any (job_ids) and new_keys[width_bucket(j.id, job_ids)] is not null;
   select array_agg(k.ctid order by k.ctid), array_agg(u.job_id order by k.ctid)
-  into rows, ids
+  into ctids, ids
   from unnest(job_ids, new_keys) u (job_id, key)
   cross join lateral (
     select d.ctid from dedup d
@@ -46,8 +45,8 @@ begin
     offset 0
   ) k;
   update dedup d
-  set job_id = ids[width_bucket(d.ctid, rows)]
-  where d.ctid = any (rows);
+  set job_id = ids[width_bucket(d.ctid, ctids)]
+  where d.ctid = any (ctids);
 
   return query
   select u.ordinal,
@@ -55,11 +54,10 @@ begin
       u.holder, n.job_id, first_value(n.job_id) over (partition by u.key order by u.ordinal)),
     case when n.job_id is null then 'existing' else 'inserted' end
   from unnest(holders, keys) with ordinality u (holder, key, ordinal)
-  left join unnest(job_ids, places) n (job_id, place) on n.place = u.ordinal
+  left join unnest(job_ids, indexes) n (job_id, ordinal) on n.ordinal = u.ordinal
   order by u.ordinal;
 end
 $$;
 
 comment on function _assign_keys is
-  'Enters the new jobs of a batch as the holders of their dedup keys; answers for all its items. '
-  'Private.';
+  'Assigns dedup keys to newly inserted jobs and returns the result of enqueue_many. Private.';

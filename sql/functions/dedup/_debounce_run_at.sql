@@ -1,21 +1,20 @@
--- _debounce_run_at: when a job runs that each call puts off: once it has been quiet for so long, or at
--- the deadline.
+-- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  place is the run time that it had, null if it is new or changes its lane. Once the
---         deadline has passed it keeps that, if it was due: calls that go on do not move it to the
---         end of a backlog again and again.
+-- Notes:  old_run_at is null if the job is new or changes lanes. After the deadline a due job keeps
+--         old_run_at, so that further calls do not keep moving it to the end of a backlog.
 create or replace function _debounce_run_at(
   clock timestamptz,
   quiet interval,
   deadline timestamptz,
-  place timestamptz
+  old_run_at timestamptz
 )
 returns timestamptz
 language sql
 immutable
 return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
-  else least(clock, place) end;
+  else least(clock, old_run_at) end;
 
-comment on function _debounce_run_at is 'Run time of a debounced job. Private.';
+comment on function _debounce_run_at is
+  'Returns the end of the quiet period or the deadline, whichever is earlier. Private.';

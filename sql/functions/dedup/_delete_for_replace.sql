@@ -1,7 +1,7 @@
--- _delete_for_replace: takes a job that does not run and has no children out of its queue, to be put back
--- with other contents.
+-- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
+-- job is running, has children or no longer exists.
 --
--- Locks:  the job's row: a claim that is just taking it is waited for.
+-- Locks:  the job's row; waits for a concurrent claim.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -14,22 +14,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  withdrawn job;
+  deleted job;
 begin
   delete from job j
   where j.id = _delete_for_replace.job_id and j.lease_until is null
-  returning j.* into withdrawn;
-  if withdrawn.linked
+  returning j.* into deleted;
+  if deleted.linked
     and exists (select from link l where l.job_id = _delete_for_replace.job_id and l.child)
   then
-    -- Only now is it certain that no child is just being added.
-    insert into job overriding system value values (withdrawn.*);
+    -- Put the job back. The check needed the row lock, which excludes concurrent new children.
+    insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  return withdrawn;
+  return deleted;
 end
 $$;
 
 comment on function _delete_for_replace is
-  'Removes a job that does not run and answers its row, nulls if it runs, has children or is '
-  'gone. Private.';
+  'Deletes and returns a job that is about to be replaced. Private.';

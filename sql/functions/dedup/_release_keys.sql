@@ -1,11 +1,11 @@
--- _release_keys: lets go of the dedup keys that jobs held which have been removed; null for none.
+-- _release_keys: deletes the dedup keys of deleted jobs.
 --
--- Locks:  rows of dedup, skipping those that a producer holds: it is passing the key on to a
---         successor, or has found its window open.
+-- Locks:  rows of dedup. Skips a row that a producer has locked: that producer is transferring the
+--         key or has found its window open.
 -- Raises: nothing.
--- Notes:  A window that is open outlives a job that is done or dead. Where the job was taken away
---         before that (undone), its window goes with it.
-create or replace function _release_keys(ends loose_end[], undone boolean)
+-- Notes:  An open window outlives a job that is done or dead, but not one that was cancelled or
+--         purged (undone).
+create or replace function _release_keys(items loose_end[], undone boolean)
 returns void
 language plpgsql
 volatile
@@ -21,7 +21,7 @@ begin
   delete from dedup d
   where d.ctid = any (array(
     select x.ctid
-    from unnest(ends) e
+    from unnest(items) e
     cross join lateral (
       select k.ctid from dedup k
       where k.queue_id = e.queue_id
@@ -34,4 +34,4 @@ begin
 end
 $$;
 
-comment on function _release_keys is 'Removes the dedup keys of removed jobs. Private.';
+comment on function _release_keys is 'Deletes the dedup keys of deleted jobs. Private.';

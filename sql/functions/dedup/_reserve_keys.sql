@@ -1,16 +1,16 @@
--- _reserve_keys: _reserve_key for the items of a batch. Answers each item with a row, in the order in
--- which they are to be dealt with: by the jobs that hold their keys. is_new: nobody holds the key,
--- nor has an item before this one the same.
+-- _reserve_keys: reserves the dedup keys of a batch and returns the holder of each item's key.
 --
--- Locks:  as _reserve_key, all keys in their order.
+-- Locks:  as _reserve_key, in key order.
 -- Raises: as _reserve_key.
+-- Notes:  Rows are sorted by holder, the order in which the caller must lock jobs. is_new is true
+--         if the key was free and no earlier item has it.
 create or replace function _reserve_keys(
   queue_id bigint,
   keys text[],
   replacing boolean,
   windowed boolean
 )
-returns table (place bigint, holder bigint, is_new boolean)
+returns table (item bigint, holder bigint, is_new boolean)
 language plpgsql
 volatile
 set search_path from current
@@ -34,4 +34,4 @@ end
 $$;
 
 comment on function _reserve_keys is
-  'Takes the dedup keys of a batch; answers who holds them, item by item. Private.';
+  'Reserves the dedup keys of a batch and returns the holder of each item''s key. Private.';

@@ -1,10 +1,10 @@
--- _resolve_dedup: asks for a job's dedup key: answers the row of the job that this one replaces, or only
--- the id of one that keeps the key, or nulls.
+-- _resolve_dedup: decides whether a job with a dedup key is new, a replacement or a duplicate.
+-- Returns nulls, the deleted row of the job to replace, or only the holder's id, respectively.
 --
 -- Locks:  as _reserve_key, _delete_for_replace and _transfer_key.
--- Raises: 40001 above READ COMMITTED, if the key was taken since the snapshot.
--- Notes:  With the policies short and stately a key is free again once its job has begun. What has
---         begun within an open window keeps it, whatever the policy and the mode.
+-- Raises: as _reserve_key.
+-- Notes:  Under the policies short and stately, a key becomes free when its job is first claimed.
+--         While a window is open, a claimed job keeps the key under every policy and mode.
 create or replace function _resolve_dedup(
   target queue,
   dedup_key text,
@@ -17,15 +17,15 @@ volatile
 set search_path from current
 as $$
 declare
-  passes boolean := _policy_frees_key_on_claim(target.policy);
-  passed boolean;
+  frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
+  transferred boolean;
   holder bigint;
   other job;
 begin
   loop
-    holder := _reserve_key(target.id, dedup_key, replaces or passes, windowed);
+    holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (passes and _was_claimed(holder)) then
+    if not (frees_on_claim and _was_claimed(holder)) then
       if not replaces then
         other.id := holder;
         return other;
@@ -35,11 +35,11 @@ begin
         return other;
       end if;
     end if;
-    passed := _transfer_key(target.id, dedup_key, holder);
-    exit when passed;
-    if passed is null then
+    transferred := _transfer_key(target.id, dedup_key, holder);
+    exit when transferred;
+    if transferred is null then
       replaces := false;
-      passes := false;
+      frees_on_claim := false;
     end if;
   end loop;
   return null;
@@ -47,5 +47,4 @@ end
 $$;
 
 comment on function _resolve_dedup is
-  'The row of the job that a new one replaces, or the id alone of one that keeps the dedup key. '
-  'Private.';
+  'Decides whether a job with a dedup key is new, a replacement or a duplicate. Private.';

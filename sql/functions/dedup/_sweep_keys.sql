@@ -1,12 +1,12 @@
--- _sweep_keys: removes dedup keys whose window has ended and that nobody has used since, at most n.
+-- _sweep_keys: deletes up to n dedup keys whose window has ended, and returns the count.
 --
--- Locks:  the rows, skipping those that a producer is just taking over.
+-- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  Starts where the last one stopped, and so does not meet what that has removed, however
---         long a snapshot is held: a queue's windows have marks like a lane, under minus its id.
---         Nothing comes up behind a mark: a job that was committed after its window had ended takes
---         the key along when it ends (_release_keys). `whole` starts from the bottom all the same, for
---         a clock that was set back.
+-- Notes:  Resumes at a watermark, stored in mark under the negated queue id, so that it does not
+--         rescan dead index entries while an old snapshot is held.
+--         No key is left behind the watermark: if a job commits after its window has ended,
+--         _release_keys deletes the key with the job. `whole` ignores the watermark, in case the
+--         clock was set back.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -19,12 +19,12 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  place constant bigint := -queue_id;
+  watermark_id constant bigint := -queue_id;
   start timestamptz;
   rest timestamptz;
   removed bigint;
 begin
-  select k.head into start from _watermark(place) k;
+  select k.head into start from _watermark(watermark_id) k;
   if whole or start is null or start > clock then
     start := '-infinity';
   end if;
@@ -44,12 +44,12 @@ begin
     order by x.sweep_at
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (place, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
     delete from mark k
     where k.ctid = any (array(
       select m.ctid
       from mark m
-      where m.lane_id = place and m.made_at < clock - interval '10 seconds'
+      where m.lane_id = watermark_id and m.made_at < clock - interval '10 seconds'
       order by m.seq
       limit 1000
       for update skip locked
@@ -60,4 +60,4 @@ end
 $$;
 
 comment on function _sweep_keys is
-  'Removes dedup keys of a queue whose window has ended; answers how many. Private.';
+  'Deletes up to n dedup keys whose window has ended, and returns the count. Private.';

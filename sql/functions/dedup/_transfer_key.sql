@@ -1,10 +1,10 @@
--- _transfer_key: takes a dedup key away from a job that runs, for its successor.
+-- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
+-- if the job or key no longer exists, and null if the key's window is open.
 --
--- Locks:  the key's row, until the transaction ends: another producer with this key waits; the job
---         that runs does not (_release_keys skips it).
+-- Locks:  the key's row. Other producers of the key wait; the running job does not, because
+--         _release_keys skips the row.
 -- Raises: nothing.
--- Notes:  While a window is open there is one job in it, which cannot be replaced once it runs:
---         then the key stays where it is, and the answer is null.
+-- Notes:  A window admits one job, so the key stays with that job once it runs.
 create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
 returns boolean
 language plpgsql
@@ -30,11 +30,12 @@ begin
   end if;
   update dedup d
   set job_id = 0
-  where d.queue_id = _transfer_key.queue_id and d.key = _transfer_key.key collate "C" and d.job_id = holder;
+  where d.queue_id = _transfer_key.queue_id
+    and d.key = _transfer_key.key collate "C"
+    and d.job_id = holder;
   return found;
 end
 $$;
 
 comment on function _transfer_key is
-  'Takes a dedup key from a running job; false if the job or its key has gone meanwhile, null if '
-  'its window is open. Private.';
+  'Takes a dedup key from a running job and reserves it for a new job. Private.';

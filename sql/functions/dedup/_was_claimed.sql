@@ -1,4 +1,4 @@
--- _was_claimed: whether a job has ever been claimed.
+-- _was_claimed: returns whether a job has ever been claimed.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -15,4 +15,4 @@ begin
 end
 $$;
 
-comment on function _was_claimed is 'Whether a job has ever been claimed. Private.';
+comment on function _was_claimed is 'Returns whether a job has ever been claimed. Private.';

@@ -1,4 +1,4 @@
--- child_counts: how many children jobs have, and how these fare.
+-- child_counts: counts the children of jobs by state.
 --
 -- Locks:  none.
 -- Raises: 22023 for null.
@@ -35,5 +35,5 @@ end
 $$;
 
 comment on function child_counts is
-  'How many children the given jobs have: one row for each that has any, (job_id, total, '
-  'unfinished, suspended, dead); suspended ones are unfinished too. Errors: 22023.';
+  'Returns one row of counts for each given job that has children. unfinished includes suspended '
+  'children. Errors: 22023.';

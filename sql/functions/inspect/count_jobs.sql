@@ -1,8 +1,7 @@
--- count_jobs: how many jobs there are, by queue and state.
+-- count_jobs: counts jobs by queue and state.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  Exact, so it reads every job that it counts. queue_stats is the one to call often.
 create or replace function count_jobs(queue text default null, state text default null)
 returns setof job_count
 language plpgsql
@@ -24,5 +23,5 @@ end
 $$;
 
 comment on function count_jobs is
-  'Exact numbers of jobs: one row of job_count per queue and state that has any. Reads every job '
-  'it counts. Errors: JQ001, 22023.';
+  'Returns the exact number of jobs for each queue and state that has any. Reads every job it '
+  'counts; use queue_stats for frequent polling. Errors: JQ001, 22023.';

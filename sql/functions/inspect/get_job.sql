@@ -1,9 +1,8 @@
--- get_job: one job, live, dead or done.
+-- get_job: returns one live, dead or done job.
 --
 -- Locks:  none.
 -- Raises: 22023 for null.
--- Notes:  No row if there is no such job, or nothing of it was kept. A move from one table to
---         another is one transaction, so a job is never seen twice, and never missed.
+-- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
 create or replace function get_job(job_id bigint)
 returns setof all_jobs
 language plpgsql
@@ -26,5 +25,6 @@ end
 $$;
 
 comment on function get_job is
-  'One row of all_jobs: the job, live, dead or done, with every option resolved (those of a done '
-  'job''s retries are not kept); no row if there is no such job any more. Errors: 22023.';
+  'Returns a live, dead or done job as a row of all_jobs, or no row if the job is no longer '
+  'stored. Options include the queue''s defaults; retry options are not kept for done jobs. '
+  'Errors: 22023.';

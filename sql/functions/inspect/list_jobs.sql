@@ -1,13 +1,12 @@
--- list_jobs: jobs in id order, a page at a time.
+-- list_jobs: returns a page of jobs in id order.
 --
 -- Locks:  none.
 -- Raises: 22023 for null or negative n and an unknown state; JQ001 no such queue.
--- Notes:  By keyset: the next page begins after the last id of this one, and costs no more than the
---         first. A filter that few jobs meet reads many rows to fill a page.
---         The ids come first, from the three tables in id order, then their jobs: ordering the view
---         itself sorted every job after `after` for each page. Before PostgreSQL 17 each id is
---         looked up in each history partition: hence the small step where a filter leaves a page
---         unfilled.
+-- Notes:  Keyset pagination makes later pages as cheap as the first, but a selective filter reads
+--         many rows to fill a page.
+--         The ids are read from the tables first, because ordering the view would sort all
+--         remaining jobs. Further steps are small because, before PostgreSQL 17, each id is looked
+--         up in every history partition.
 create or replace function list_jobs(
   queue text default null,
   state text default null,
@@ -29,7 +28,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  place bigint := coalesce(after, 0);
+  last_id bigint := coalesce(after, 0);
   step integer := least(n, 1000);
   wanted integer := n;
   page bigint[];
@@ -37,7 +36,8 @@ declare
 begin
   perform _check_filter(queue, state);
   if n is null or n < 0 then
-    raise exception 'n must not be null or negative' using errcode = '22023';
+    raise exception 'n must not be null or negative'
+      using errcode = '22023', detail = format('n = %s', n);
   end if;
   while wanted > 0 loop
     select array_agg(x.id order by x.id) into page
@@ -45,15 +45,15 @@ begin
       select u.id
       from (
         (select j.id from job j
-          where j.id > place and coalesce(state, '') not in ('dead', 'done', 'cancelled')
+          where j.id > last_id and coalesce(state, '') not in ('dead', 'done', 'cancelled')
           order by j.id limit step)
         union all
         (select d.id from dead_job d
-          where d.id > place and coalesce(state, 'dead') = 'dead'
+          where d.id > last_id and coalesce(state, 'dead') = 'dead'
           order by d.id limit step)
         union all
         (select d.id from (table done_job union all table done_job_legacy) d
-          where d.id > place and coalesce(state, 'done') in ('done', 'cancelled')
+          where d.id > last_id and coalesce(state, 'done') in ('done', 'cancelled')
           order by d.id limit step)
       ) u
       order by u.id
@@ -72,13 +72,12 @@ begin
     limit wanted;
     get diagnostics listed = row_count;
     wanted := wanted - listed;
-    place := page[cardinality(page)];
+    last_id := page[cardinality(page)];
     step := 200;
   end loop;
 end
 $$;
 
 comment on function list_jobs is
-  'Jobs in id order, n at a time, beginning after the id `after`. Null filters let everything '
-  'through; payload_has: what the payload contains, in the sense of @>. Answers rows of all_jobs. '
-  'Errors: JQ001, 22023.';
+  'Returns up to n rows of all_jobs with an id greater than `after`, in id order. A null filter '
+  'matches every job. payload_has tests the payload with @>. Errors: JQ001, 22023.';

@@ -1,11 +1,10 @@
--- queue_stats: the state of a queue in one row, at a cost that does not grow with it.
+-- queue_stats: returns the statistics of a queue at a bounded cost.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
--- Notes:  Stable, so that all figures come from one snapshot. Each looks at no more than `bound`
---         rows of each lane; one that reaches it is a lower limit, and exact is false. Running jobs
---         lie between a lane's tail and the ready ones, so the first `bound` rows from there have
---         them all, unless more than that run.
+-- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
+--         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
+--         unless more than that are running.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -22,21 +21,22 @@ declare
   clock constant timestamptz := _now();
   lane bigint;
   tail timestamptz;
-  seen record;
+  counts record;
   oldest timestamptz;
-  told queue_state;
+  stats queue_state;
 begin
   if bound is null or bound < 1 then
-    raise exception 'bound must be at least 1' using errcode = '22023';
+    raise exception 'bound must be at least 1'
+      using errcode = '22023', detail = format('bound = %s', bound);
   end if;
-  told.queue := target.name;
-  told.paused := target.paused;
-  told.ready := 0;
-  told.scheduled := 0;
-  told.waiting := 0;
-  told.suspended := 0;
-  told.running := 0;
-  told.exact := true;
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
   for lane, tail in
     select l.id, m.tail
     from (
@@ -45,9 +45,9 @@ begin
     ) l
     left join _watermark(l.id) m on m.tail <= clock
   loop
-    select count(*) as seen, count(x.since) filter (where x.free) as ready,
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
-    into seen
+    into counts
     from (
       select coalesce(j.lease_until, j.run_at) as since,
         j.lease_until is null or j.lease_until <= clock as free
@@ -58,51 +58,52 @@ begin
       order by j.run_at, j.id
       limit bound
     ) x;
-    told.ready := told.ready + seen.ready;
-    told.running := told.running + seen.seen - seen.ready;
-    oldest := least(oldest, seen.oldest);
-    told.exact := told.exact and seen.seen < bound;
+    stats.ready := stats.ready + counts.ready;
+    stats.running := stats.running + counts.total - counts.ready;
+    oldest := least(oldest, counts.oldest);
+    stats.exact := stats.exact and counts.total < bound;
 
-    select count(*) as seen into seen
+    select count(*) as total into counts
     from (
       select from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    told.scheduled := told.scheduled + seen.seen;
-    told.exact := told.exact and seen.seen < bound;
+    stats.scheduled := stats.scheduled + counts.total;
+    stats.exact := stats.exact and counts.total < bound;
 
-    select count(*) as seen, count(*) filter (where _is_parked(x.turn)) as waiting into seen
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
     from (
       select j.turn from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
       limit bound
     ) x;
-    told.waiting := told.waiting + seen.waiting;
-    told.suspended := told.suspended + seen.seen - seen.waiting;
-    told.exact := told.exact and seen.seen < bound;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
   end loop;
 
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
-  into told.dead, told.dead_last_minute
+  into stats.dead, stats.dead_last_minute
   from (
     select d.dead_at from dead_job d
     where d.queue_id = target.id order by d.dead_at desc limit bound
   ) x;
   if target.keep_done is not null then
-    select count(*) into told.done_last_minute
+    select count(*) into stats.done_last_minute
     from (
       select from (table done_job union all table done_job_legacy) d
       where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
       limit bound
     ) x;
   end if;
-  told.exact := told.exact and told.dead < bound and coalesce(told.done_last_minute, 0) < bound;
-  told.oldest_ready := clock - oldest;
-  return told;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
 end
 $$;
 
 comment on function queue_stats is
-  'One row of queue_state. No figure looks at more than `bound` rows of a priority; where that '
-  'does not suffice it is a lower limit, and exact is false. Errors: JQ001, 22023.';
+  'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
+  'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
+  'Errors: JQ001, 22023.';

@@ -1,9 +1,9 @@
--- schema_version: the release this schema is at.
+-- schema_version: returns the installed release.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  What the functions are, not what the ledger says: the two are installed together. Not
---         called version: an unqualified name would always mean PostgreSQL's own.
+-- Notes:  A constant, so it describes the installed functions rather than the migration table. The
+--         name `version` would always resolve to PostgreSQL's own function when unqualified.
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -16,4 +16,4 @@ begin
 end
 $$;
 
-comment on function schema_version is 'Release of this schema, such as 0001.';
+comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';

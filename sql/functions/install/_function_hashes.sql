@@ -1,9 +1,9 @@
--- _function_hashes: the functions as they are now: signature, and a hash of body and attributes.
+-- _function_hashes: returns the signature of each function and a hash of its definition.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A body in SQL is stored as a tree that each version of PostgreSQL writes in its own way:
---         of those only the attributes count.
+-- Notes:  For an SQL-standard body only the attributes are hashed, because its stored parse tree
+--         differs between PostgreSQL versions.
 create or replace function _function_hashes()
 returns setof routine
 language plpgsql
@@ -21,4 +21,5 @@ begin
 end
 $$;
 
-comment on function _function_hashes is 'The functions as they are now, hashed. Private.';
+comment on function _function_hashes is
+  'Returns the signature of each function and a hash of its definition. Private.';

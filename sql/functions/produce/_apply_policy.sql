@@ -1,13 +1,11 @@
--- _apply_policy: what the policy of a queue makes of a job's keys. Without a dedup_key all its jobs have
--- one together, the empty one, which no caller can give.
+-- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
 --
 -- Locks:  none.
--- Raises: 22023 for a group_key, or with singleton for a dedup_mode or dedup_for: the policy
---         decides.
--- Notes:  The policies are pg-boss's, made of what is there already. Jobs of one group run one at a
---         time (singleton, stately, exclusive), also when they are retried or redriven: whoever
---         finds another running waits. A dedup key lets one job in (exclusive), or one that has not
---         begun, if it passes on when its holder begins (short, stately; see enqueue).
+-- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
+-- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
+--         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
+--         deduplicates against live jobs, short and stately against jobs not yet claimed.
+--         Jobs without a dedup_key share the empty key, which callers cannot pass.
 create or replace function _apply_policy(
   target queue,
   dedup_mode text,
@@ -21,10 +19,10 @@ set search_path from current
 as $$
 begin
   if group_key is not null then
-    raise exception 'the policy of the queue makes its groups'
+    raise exception 'group_key is not allowed with queue policy "%"', target.policy
       using errcode = '22023',
-        detail = format('queue "%s", policy %s', target.name, target.policy),
-        hint = 'Give a dedup_key instead: jobs with the same one belong together.';
+        detail = format('queue "%s"', target.name),
+        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
   end if;
   dedup_key := coalesce(dedup_key, '');
   if _policy_serializes(target.policy) then
@@ -32,10 +30,10 @@ begin
   end if;
   if target.policy = 'singleton' then
     if num_nonnulls(dedup_mode, dedup_for) > 0 then
-      raise exception 'the policy of the queue lets all jobs in'
+      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
         using errcode = '22023',
-          detail = format('queue "%s", policy singleton', target.name),
-          hint = 'Leave out dedup_mode and dedup_for, or use policy stately.';
+          detail = format('queue "%s"', target.name),
+          hint = 'Omit them, or use the policy stately.';
     end if;
     dedup_key := null;
   end if;
@@ -43,4 +41,4 @@ end
 $$;
 
 comment on function _apply_policy is
-  'Dedup and group key of a job, as the policy of its queue makes them (22023). Private.';
+  'Derives the dedup key and group key of a job from its queue''s policy. Private.';

@@ -46,7 +46,7 @@ declare
   since timestamptz;
   replaced job;
   waited boolean;
-  held boolean;
+  suspended boolean;
 begin
   outcome := 'inserted';
   if dedup_key is not null then
@@ -66,9 +66,10 @@ begin
   if priority <> 0 or group_key is not null then
     perform _add_lane(lane, ordered => group_key is not null);
   end if;
-  -- One that has waited in its group, or has run, keeps its place, but stands where claims look.
+  -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+  -- that is not behind the watermark.
   waited := coalesce(replaced.turn > _turn_queued(), false);
-  held := coalesce(replaced.run_at = 'infinity', false) and not waited;
+  suspended := coalesce(replaced.run_at = 'infinity', false) and not waited;
   since := case
     when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
   end;
@@ -89,8 +90,8 @@ begin
   overriding system value
   values (
     coalesce(replaced.id, nextval('job_id_seq')), lane,
-    case when held then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-    case when held or waited and group_key is not null then run_at end,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and group_key is not null then run_at end,
     since, target.version,
     case when group_key is null then null when waited then _turn_unparked() else _turn_queued() end,
     coalesce(replaced.token, 0),

@@ -1,8 +1,9 @@
--- _tree_nodes: the nodes of a tree that is given as JSON, each after its parent, and how errors
--- name it.
+-- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
+-- error messages.
 --
 -- Locks:  none.
--- Raises: 22023 for a tree that is too deep or too large.
+-- Raises: 22023 if the tree has more than max_jobs nodes.
+-- Notes:  Descends one level past max_depth, so that _check_node can reject that level.
 create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
 returns table (depth integer, place text, node jsonb)
 language plpgsql
@@ -30,10 +31,10 @@ begin
   if size > max_jobs then
     raise exception 'the tree has too many jobs'
       using errcode = '22023',
-        detail = format('more than %s', max_jobs),
+        detail = format('max_jobs = %s', max_jobs),
         hint = 'Raise max_jobs, or add further children with enqueue_many and parent_id.';
   end if;
 end
 $$;
 
-comment on function _tree_nodes is 'The nodes of a tree given as JSON. Private.';
+comment on function _tree_nodes is 'Returns the nodes of a JSON job tree, parents first. Private.';

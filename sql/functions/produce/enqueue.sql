@@ -1,25 +1,14 @@
--- enqueue: puts one job into a queue, in the caller's transaction: if that rolls back, there is no
--- job.
+-- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _register_producer; no row, and nothing another producer waits for, except with a dedup_key:
---         that key (_reserve_key), and with `replace` the row of the job that holds it.
--- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload or
---         headers too large; 22023 null, negative or out-of-range arguments.
--- Notes:  delay wins over run_at; a run_at in the past becomes now. expires_in counts from the run
---         time, or from now if a replaced job's is past. With `replace`, a job that does not run
---         keeps its id, its suspension, and its place, unless it has expired or a run time or
---         another priority is given; all else is new. One that runs is left alone, and the new job
---         has the key then. `debounce` is a `replace` that sets the run time (_debounce_run_at); other
---         modes with dedup_for open a window, see table dedup. Null for an option means the queue's
---         default. The size is that of the JSON text: a few stored bytes such as 1e131071 print as
---         131,072. PL/pgSQL prepares each expression anew in each transaction, 1.5 us apiece, and
---         each statement costs several. So the usual call, a payload and no options in a
---         transaction that is still in its first 100 ms slot, is one statement: it finds the queue,
---         locks the slot as _register_producer does, reads the clock under the locks, checks that the slot
---         has not ended, inserts, and tests for idle consumers. Whatever it cannot do is left to
---         the second part, which does all other calls, and the first one of a session. One
---         statement took 40 us of processor time where separate ones took 53; a bare INSERT of the
---         row takes 20.
+-- Locks:  as _enqueue_job.
+-- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
+--         or headers too large; 22023 invalid argument.
+-- Notes:  PL/pgSQL initializes each expression again in every transaction, so the common call has a
+--         fast path of one statement. It finds the queue, takes the locks of _register_producer,
+--         reads the clock under them, inserts the job and checks for idle consumers.
+--         The fast path inserts nothing in a session's first call, or if the 100 ms time bucket in
+--         which the transaction began has ended. The general path handles those calls, calls with
+--         options, and errors.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -55,7 +44,7 @@ as $$
 #variable_conflict use_variable
 declare
   lane bigint;
-  nobody_waits boolean;
+  no_idle_consumer boolean;
   target queue;
   result record;
 begin
@@ -85,8 +74,8 @@ begin
     -- test point: enqueue bucket check
     where _time_bucket(s.clock) = _time_bucket(current_timestamp)
     returning id, 'inserted', lane_id, _no_idle_consumer(_queue_of(lane_id))
-    into job_id, outcome, lane, nobody_waits;
-    if nobody_waits then
+    into job_id, outcome, lane, no_idle_consumer;
+    if no_idle_consumer then
       return;
     end if;
     if lane is not null then
@@ -121,18 +110,19 @@ end
 $$;
 
 comment on function enqueue is
-  'Puts one job into a queue, in the caller''s transaction. payload: any JSON value. priority: '
-  'higher runs first, -32768 to 32767. delay wins over run_at; both may be omitted (now). '
-  'Intervals are 0 to 9007199254740 ms; null options take the queue''s default. dedup_key, 1 to '
-  '1000 bytes: while a live job of the queue has it, dedup_mode ignore (the default) keeps that '
-  'job, and replace puts this one in its place; one that runs, or whose lease ran out and is not '
-  'swept yet, goes on, and this one is inserted and has the key. With dedup_for the key is held '
-  'for so long from now instead, whatever becomes of the job. debounce is replace, and the job '
-  'runs once dedup_for has passed since the last call, or dedup_max_wait since the first. '
-  'group_key, 1 to 1000 bytes: jobs of the queue that have it run in order, group_limit at a '
-  'time. parent_id: a live job, which runs once its children have ended; a running one may add '
-  'children and runs again after them. depends_on: live jobs that must be done before this one '
-  'runs. on_dead: what becomes of it if a child or one of these is lost, run, cancel or hold; '
-  'default run for a child, cancel for the others. Answers (job_id, outcome): inserted, existing '
-  'or replaced. Errors: JQ001, JQ003 (no such live job), JQ004 (jobs would wait for each other), '
-  'JQ005, JQ007, 22023; 40001 above READ COMMITTED if another transaction has just taken the key.';
+  'Adds one job to a queue in the caller''s transaction. Returns job_id and an outcome: inserted, '
+  'existing or replaced. payload is any JSON value. priority is -32768 to 32767; higher runs '
+  'first. The job is due after delay, otherwise at run_at, otherwise now; a past run_at means now. '
+  'expires_in counts from the run time. Intervals are 0 to 9007199254740 ms. A null option uses '
+  'the queue''s setting. If a live job of the queue holds dedup_key (1 to 1000 bytes), dedup_mode '
+  'decides: ignore (the default) keeps that job, and replace overwrites it. A running job, or one '
+  'whose expired lease has not been swept, is not replaced: the new job is inserted and takes over '
+  'the key. With dedup_for, the key is held for that interval instead of for the life of the job. '
+  'debounce replaces the job and runs it dedup_for after the last call, or at most dedup_max_wait '
+  'after the first. Jobs with the same group_key (1 to 1000 bytes) run in order, group_limit at a '
+  'time. parent_id names a live job that runs after its children have ended; a running job may add '
+  'children and then runs again after them. depends_on lists live jobs that must finish first. '
+  'on_dead (run, cancel or hold) applies to this job if a child or dependency dies or is '
+  'cancelled; the default is run for children and cancel for dependencies. Errors: JQ001, JQ003 '
+  '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
+  'if a concurrent transaction took the key.';

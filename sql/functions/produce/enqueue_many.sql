@@ -1,14 +1,7 @@
--- enqueue_many: puts many jobs into a queue at once, in the caller's transaction: all or none.
+-- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  as _register_producer, for each priority used; as enqueue for dedup keys: all keys in their order,
---         then the rows of jobs to be replaced in id order, as whoever locks many jobs does.
--- Raises: as enqueue; DETAIL names the item. 22023 also for arrays of unequal length or not counted
---         from 1.
--- Notes:  Ids are drawn in input order, so jobs of one run time and priority run in that order.
---         With keys or links, what is new is inserted without them first. Only jobs that may
---         replace others, or have a window, are entered one by one, first those whose key is held.
---         The insert leaves out what it should not take; if anything is missing then, _check_jobs
---         finds the first such item and words the error, which undoes the rest.
+-- Locks:  as _insert_jobs; all dedup keys in key order, then the jobs to replace in id order.
+-- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
   payloads jsonb[],
@@ -114,19 +107,19 @@ begin
       select * from _reserve_keys(target.id, keys, not keeps_holder,
         windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
     loop
-      ids[k.place] := k.holder;
-      outcomes[k.place] := 'existing';
+      ids[k.item] := k.holder;
+      outcomes[k.item] := 'existing';
       if k.holder is null or not keeps_holder then
         result := enqueue(
-          queue, payloads[k.place], priorities[k.place], delays[k.place], run_ats[k.place],
+          queue, payloads[k.item], priorities[k.item], delays[k.item], run_ats[k.item],
           max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-          retry_max_delay, retry_jitter, group_keys[k.place], dedup_keys[k.place],
-          case when dedup_keys[k.place] is not null then dedup_mode end,
-          case when dedup_keys[k.place] is not null then dedup_for end,
-          case when dedup_keys[k.place] is not null then dedup_max_wait end, parent_id,
-          depends_on, on_dead, headers[k.place]);
-        ids[k.place] := result.job_id;
-        outcomes[k.place] := result.outcome;
+          retry_max_delay, retry_jitter, group_keys[k.item], dedup_keys[k.item],
+          case when dedup_keys[k.item] is not null then dedup_mode end,
+          case when dedup_keys[k.item] is not null then dedup_for end,
+          case when dedup_keys[k.item] is not null then dedup_max_wait end, parent_id,
+          depends_on, on_dead, headers[k.item]);
+        ids[k.item] := result.job_id;
+        outcomes[k.item] := result.outcome;
       end if;
     end loop;
     return query
@@ -137,8 +130,8 @@ begin
 
   -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
   if keys is not null then
-    select array_agg(r.holder order by r.place),
-      coalesce(array_agg(r.place order by r.place) filter (where r.is_new), '{}')
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
     into holders, new_items
     from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
     payloads := _array_select(payloads, new_items);
@@ -164,7 +157,7 @@ end
 $$;
 
 comment on function enqueue_many is
-  'Puts many jobs into a queue, all or none, in the caller''s transaction. Arrays have one element '
-  'per payload, a null one meaning the default; the other options hold for all. Answers one row '
-  'per payload in input order: (ordinal from 1, job_id, outcome as in enqueue). Errors as '
-  'enqueue, DETAIL naming the item.';
+  'Adds a batch of jobs to a queue atomically, in the caller''s transaction. Each array has one '
+  'element per payload, and a null element means the default. depends_on and the scalar options '
+  'apply to every job. Returns one row per payload in input order: ordinal (from 1), job_id, and '
+  'outcome as in enqueue. Errors: as enqueue; DETAIL names the item.';

@@ -1,10 +1,10 @@
--- enqueue_tree: puts a whole tree of jobs into their queues: each waits for its children.
+-- enqueue_tree: adds a tree of jobs atomically. Each job waits for its children.
 --
--- Locks:  as enqueue, for each.
--- Raises: as enqueue, also for values of a wrong type; DETAIL names the node, as in
+-- Locks:  as enqueue, for each job.
+-- Raises: as enqueue; 22023 for a value of the wrong type. DETAIL names the node, as in
 --         'tree.children[2]'.
--- Notes:  All or none. A job whose dedup_key another one has ('existing') is left as it is, and
---         what stands below it is not made.
+-- Notes:  If a node is a duplicate ('existing'), the existing job is unchanged and the node's
+--         descendants are skipped.
 create or replace function enqueue_tree(
   tree jsonb,
   max_jobs integer default 10000,
@@ -20,7 +20,7 @@ as $$
 declare
   item record;
   job record;
-  made record;
+  result record;
   lineage bigint[];
   queues text[];
   parents bigint[] := array[]::bigint[];
@@ -29,7 +29,9 @@ declare
   hint text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
-    raise exception 'max_jobs and max_depth must not be null or negative' using errcode = '22023';
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
   end if;
   ordinal := 0;
   for item in
@@ -47,22 +49,22 @@ begin
       dedup_max_wait interval, parent_id bigint, depends_on bigint[], on_dead text, headers jsonb);
     queues[item.depth + 1] := coalesce(job.queue, queues[item.depth]);
     parent_id := coalesce(lineage[item.depth], job.parent_id);
-    made := enqueue(
+    result := enqueue(
       queues[item.depth + 1], coalesce(item.node -> 'payload', '{}'), job.priority, job.delay,
       job.run_at, job.max_attempts, job.visibility_timeout, job.expires_in, job.retry_backoff,
       job.retry_factor, job.retry_delay, job.retry_max_delay, job.retry_jitter, job.group_key,
       job.dedup_key, job.dedup_mode, job.dedup_for, job.dedup_max_wait, parent_id, job.depends_on,
       job.on_dead, job.headers);
-    lineage[item.depth + 1] := case when made.outcome <> 'existing' then made.job_id end;
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
     end if;
     ordinal := ordinal + 1;
-    job_id := made.job_id;
-    outcome := made.outcome;
+    job_id := result.job_id;
+    outcome := result.outcome;
     return next;
   end loop;
-  -- At once, and not only by the commit: they are new, so it holds up nobody.
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 exception when data_exception then
   get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
@@ -76,9 +78,9 @@ end
 $$;
 
 comment on function enqueue_tree is
-  'Puts a tree of jobs into their queues, all or none. tree: a JSON object with the arguments of '
-  'enqueue by their names, payload and queue among them, and `children`, an array of such '
-  'objects; a child without queue goes into its parent''s. A parent runs when its children have '
-  'ended, see child_results. A tree of more than max_jobs jobs, or with more than max_depth levels '
-  'below its root, is refused. Answers one row per job, each after its parent: (ordinal from 1, '
-  'job_id, parent_id, outcome as in enqueue). Errors as enqueue, DETAIL naming the job.';
+  'Adds a tree of jobs atomically. tree is a JSON object whose keys are the arguments of enqueue, '
+  'plus `children`, an array of such objects. A child without a queue uses its parent''s. A parent '
+  'runs after its children have ended; see child_results. Rejects a tree with more than max_jobs '
+  'jobs or more than max_depth levels below the root. Returns one row per job, parents first: '
+  'ordinal (from 1), job_id, parent_id, and outcome as in enqueue. Errors: as enqueue; DETAIL '
+  'names the node.';

@@ -1,4 +1,4 @@
--- _check_schedule: refuses a name of a schedule, or a policy, that cannot be; null means not given.
+-- _check_schedule: validates the name and the misfire and overlap options of a schedule.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -15,7 +15,8 @@ set search_path from current
 as $$
 begin
   if not coalesce(octet_length(name) between 1 and 200, false) then
-    raise exception 'name must have 1 to 200 bytes' using errcode = '22023';
+    raise exception 'name must have 1 to 200 bytes'
+      using errcode = '22023', detail = format('%s bytes', coalesce(octet_length(name), 0));
   end if;
   perform _check_choice('misfire', misfire, '{skip,one,all}');
   perform _check_duration('misfire_window', misfire_window);
@@ -28,4 +29,4 @@ end
 $$;
 
 comment on function _check_schedule is
-  'Refuses an impossible name, misfire, misfire_window or overlap (22023). Private.';
+  'Validates the name and the misfire and overlap options of a schedule. Private.';

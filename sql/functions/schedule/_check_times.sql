@@ -1,11 +1,11 @@
--- _check_times: refuses what does not say when something is to run, and what says so twice.
+-- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  PostgreSQL takes more for a time zone than it should be here: CET and EST, which are
---         abbreviations to it and know no summer, and any word with a number as in 'Berlin/Mitte7'.
---         So a zone is UTC, or a name with a slash and without digits, Etc/GMT+5 excepted. To
---         look it up in pg_timezone_names takes 50 ms.
+-- Notes:  PostgreSQL also accepts abbreviations without daylight saving rules (CET, EST) and POSIX
+--         specifications ('Berlin/Mitte7'). To exclude them, a zone must be UTC, Etc/GMT with an
+--         offset, or a name with a slash and no digits. A lookup in pg_timezone_names would take
+--         about 50 ms.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
 language plpgsql
@@ -16,7 +16,7 @@ begin
   if num_nonnulls(cron, every) <> 1 then
     raise exception 'either cron or every must be given'
       using errcode = '22023',
-        hint = 'For times of the day cron => ''0 8 * * mon-fri'', else every => ''90 min''.';
+        hint = 'Pass exactly one, such as cron => ''0 8 * * mon-fri'' or every => ''90 min''.';
   end if;
   if cron is not null then
     perform _parse_cron(cron);
@@ -29,9 +29,9 @@ begin
     return;
   end if;
   if every is not null then
-    raise exception 'timezone goes with cron'
+    raise exception 'timezone is not allowed with every'
       using errcode = '22023',
-        hint = 'every counts from 1970-01-01 UTC, in any zone. For a time of the day use cron.';
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
   end if;
   begin
     if timezone = 'UTC' or timezone ~ '^([A-Za-z_-]+/[A-Za-z_/-]+|Etc/GMT[+-][0-9]{1,2})$' then
@@ -44,9 +44,9 @@ begin
   raise exception 'no such time zone'
     using errcode = '22023',
       detail = format('timezone "%s"', left(timezone, 200)),
-      hint = 'It is UTC or an IANA name such as Europe/Berlin; select name from pg_timezone_names.';
+      hint = 'Use UTC or an IANA name such as Europe/Berlin; see pg_timezone_names.';
 end
 $$;
 
 comment on function _check_times is
-  'Refuses (22023) a cron expression, interval or time zone that is none. Private.';
+  'Validates the cron expression, interval and time zone of a schedule. Private.';

@@ -1,7 +1,7 @@
--- _find_schedule: a schedule by its name, to be changed.
+-- _find_schedule: locks and returns the schedule with the given name.
 --
--- Locks:  its row: a tick that is just making its job is waited for.
--- Raises: 22023 if there is none.
+-- Locks:  its row; waits for a tick in progress.
+-- Raises: 22023 no such schedule.
 create or replace function _find_schedule(name text)
 returns schedule
 language plpgsql
@@ -25,4 +25,4 @@ end
 $$;
 
 comment on function _find_schedule is
-  'The schedule with that name, locked; 22023 if there is none. Private.';
+  'Locks and returns the schedule with the given name. Private.';

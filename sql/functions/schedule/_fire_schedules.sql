@@ -1,13 +1,13 @@
--- _fire_schedules: makes the jobs of schedules whose tick has come: those of a queue, or all.
+-- _fire_schedules: enqueues up to n jobs for due schedules, and returns the count. A null queue_id
+-- means all queues.
 --
--- Locks:  their rows, skipping those that others hold: somebody is just making these jobs.
--- Raises: nothing: what goes wrong with a schedule is written into its row, and it is tried again a
---         minute later. Claims call this.
--- Notes:  Ticks of the next 50 ms count as well: for so long a claim may not look again
---         (_maintain_queue). Only under READ COMMITTED, where a row that another has moved on meanwhile
---         is seen as it is now.
---         In a queue with a policy a job may have to wait for a producer that is open. Claims wait
---         for nobody: then the tick is left to the next look.
+-- Locks:  rows of schedule, skipping those that another transaction is firing.
+-- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
+--         is retried a minute later.
+-- Notes:  Includes the ticks of the next 50 ms, because claims may not run _maintain_queue again
+--         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
+--         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
+--         so lock_timeout leaves that tick to the next call.
 create or replace function _fire_schedules(n integer, queue_id bigint default null)
 returns bigint
 language plpgsql
@@ -22,7 +22,7 @@ as $$
 declare
   until constant timestamptz := _now() + interval '50 ms';
   due schedule;
-  made bigint := 0::bigint;
+  enqueued bigint := 0::bigint;
   detail text;
 begin
   for due in
@@ -37,9 +37,9 @@ begin
     limit n
     for update of s skip locked
   loop
-    exit when made >= n;
+    exit when enqueued >= n;
     begin
-      made := made + _fire_schedule(due, until, n - made::integer);
+      enqueued := enqueued + _fire_schedule(due, until, n - enqueued::integer);
     exception
     when lock_not_available then
       null;
@@ -51,10 +51,9 @@ begin
       where s.name = due.name;
     end;
   end loop;
-  return made;
+  return enqueued;
 end
 $$;
 
 comment on function _fire_schedules is
-  'Makes at most n jobs of schedules that are due, of one queue or of all; answers how many. '
-  'Private.';
+  'Enqueues up to n jobs for due schedules, and returns the count. Private.';

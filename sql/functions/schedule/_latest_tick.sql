@@ -1,9 +1,8 @@
--- _latest_tick: the last tick that is not after `until`, known that `tick` is one that is not.
+-- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Halves the span again and again: after a month away, a schedule of each minute has missed
---         43,000 ticks, and is here 16 steps from the last.
+-- Notes:  Uses binary search, because a schedule may have missed many thousands of ticks.
 create or replace function _latest_tick(
   times bigint[],
   every interval,
@@ -34,4 +33,4 @@ begin
 end
 $$;
 
-comment on function _latest_tick is 'Last tick up to an instant, from an earlier one on. Private.';
+comment on function _latest_tick is 'Returns the last tick at or before `until`. Private.';

@@ -1,4 +1,5 @@
--- _next_due: when the next schedule of a queue makes a job; null if none does, or it is paused.
+-- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
+-- queue is paused.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -22,4 +23,4 @@ begin
 end
 $$;
 
-comment on function _next_due is 'When the next schedule of a queue is due; null: never. Private.';
+comment on function _next_due is 'Returns when the next schedule of a queue is due. Private.';

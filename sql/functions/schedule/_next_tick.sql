@@ -1,9 +1,8 @@
--- _next_tick: the first tick after an instant, of a cron expression or of an interval.
--- times: what _parse_cron answers; null with every.
+-- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
+-- result of _parse_cron, or null with `every`.
 --
 -- Locks:  none.
--- Raises: nothing; the time zone is known.
--- Notes:  Infinity for never, so that whoever waits for it waits.
+-- Raises: nothing; the caller has validated the time zone.
 create or replace function _next_tick(
   times bigint[],
   every interval,
@@ -19,5 +18,4 @@ return coalesce(
   'infinity');
 
 comment on function _next_tick is
-  'First tick after an instant, of a parsed cron expression or an interval; infinity: never. '
-  'Private.';
+  'Returns the first tick after a given time, or infinity if there is none. Private.';

@@ -1,4 +1,4 @@
--- _schedule_findings: what doctor says about schedules.
+-- _schedule_findings: returns the findings of doctor about schedules.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -14,7 +14,7 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'Its tick waits, and is tried again each minute. Mend the cause, or unschedule it.'
+    'The tick is retried every minute. Fix the cause or call unschedule.'
   from schedule s
   where s.last_error is not null
     or not exists (select from queue q where q.name = s.queue and q.current);
@@ -22,11 +22,12 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Claims of the queue do it, under READ COMMITTED; or call sweep() every minute.'
+    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
 end
 $$;
 
-comment on function _schedule_findings is 'Findings about schedules, for doctor. Private.';
+comment on function _schedule_findings is
+  'Returns the findings of doctor about schedules. Private.';

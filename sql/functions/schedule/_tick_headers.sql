@@ -1,8 +1,8 @@
--- _tick_headers: what a job of a schedule has for headers: its own, the schedule, and the tick.
+-- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The tick in UTC and ISO 8601, whatever the session's time zone.
+-- Notes:  The tick is formatted as ISO 8601 in UTC, regardless of the session's time zone.
 create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
 returns jsonb
 language sql
@@ -10,4 +10,5 @@ stable
 return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
 
-comment on function _tick_headers is 'Headers of a job that a schedule makes. Private.';
+comment on function _tick_headers is
+  'Adds the schedule name and the tick to a job''s headers. Private.';

@@ -1,4 +1,4 @@
--- next_runs: when a schedule would run: a look ahead that changes nothing.
+-- next_runs: previews the run times of a cron expression or interval.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -21,14 +21,14 @@ begin
   perform _check_times(cron, every, timezone);
   if not coalesce(n between 0 and 1000, false) then
     raise exception 'n is out of range'
-      using errcode = '22023', detail = format('n = %s', n), hint = 'It is 0 to 1000.';
+      using errcode = '22023', detail = format('n = %s', n), hint = 'The range is 0 to 1000.';
   end if;
   after := coalesce(after, _now());
   if not after between '1970-01-01 00:00+00' and '9999-12-31 00:00+00' then
     raise exception 'after is out of range'
       using errcode = '22023',
         detail = format('after = %s', after),
-        hint = 'It is an instant of the years 1970 to 9999.';
+        hint = 'Use a time in the years 1970 to 9999.';
   end if;
   times := _parse_cron(cron);
   for i in 1..n loop
@@ -41,8 +41,9 @@ end
 $$;
 
 comment on function next_runs is
-  'When a schedule with these times would run: the first n instants (0 to 1000) after another, or '
-  'after now; none if never. cron: five fields, minute, hour, day of month, month, day of week, '
-  'with lists, ranges, steps and names; or @hourly, @daily, @weekly, @monthly, @yearly. If both '
-  'fields for days are restricted, one is enough. timezone: an IANA name, default UTC. Or every: '
-  'an interval, counted from 1970-01-01 UTC. Errors: 22023.';
+  'Returns the first n (0 to 1000) times after `after` (default now) at which a schedule would '
+  'run, or no rows if it never would. Pass either cron or every. cron has five fields (minute, '
+  'hour, day of month, month, day of week) with lists, ranges, steps and names, or is @hourly, '
+  '@daily, @weekly, @monthly or @yearly. If both day fields are restricted, either may match. '
+  'timezone is an IANA name, default UTC. every is an interval counted from 1970-01-01 UTC. '
+  'Errors: 22023.';

@@ -1,8 +1,8 @@
--- pause_schedule: no more jobs by this schedule, until resume_schedule.
+-- pause_schedule: stops a schedule from enqueuing jobs until resume_schedule.
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  Stored: it outlives restarts, and calls of schedule.
+-- Notes:  The pause survives restarts and later calls of schedule.
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql
@@ -22,5 +22,5 @@ end
 $$;
 
 comment on function pause_schedule is
-  'A schedule makes no jobs from now on; those it made go on. Answers false if it was paused '
-  'already. Errors: 22023.';
+  'Stops a schedule from enqueuing jobs. Existing jobs are not affected. Returns false if the '
+  'schedule was already paused. Errors: 22023.';

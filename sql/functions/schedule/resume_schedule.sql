@@ -1,8 +1,8 @@
--- resume_schedule: a paused schedule makes jobs again, from its next tick on.
+-- resume_schedule: resumes a paused schedule at its next tick.
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  What fell into the pause was not missed, whatever misfire says.
+-- Notes:  Ticks during the pause do not count as missed, so misfire does not apply to them.
 create or replace function resume_schedule(name text)
 returns boolean
 language plpgsql
@@ -26,5 +26,5 @@ end
 $$;
 
 comment on function resume_schedule is
-  'Ends a pause_schedule: jobs come again from the next tick on. Answers false if there was no '
-  'pause. Errors: 22023.';
+  'Resumes a paused schedule at its next tick. Returns false if the schedule was not paused. '
+  'Errors: 22023.';

@@ -1,12 +1,12 @@
--- schedule: makes jobs by the clock from now on; a schedule of that name is changed to this.
+-- schedule: creates or replaces a named schedule of recurring jobs.
 --
--- Locks:  the schedule's row, if anything changes: a tick that is making its job is waited for.
+-- Locks:  the schedule's row, if it changes; waits for a tick in progress.
 -- Raises: JQ001 no such queue; JQ005 unknown option; JQ007 payload or headers too large; 22023;
---         40001 above READ COMMITTED, if another has changed it since the snapshot.
--- Notes:  It says all there is: what is left out goes back to its default. Only a pause stays. So a
---         deployment may call it each time: if nothing is new, nothing is locked or written.
---         With the same times the next tick stays, also one that is late. New times count from
---         now, or from a tick that is late; never from before one that has been dealt with.
+--         40001 above READ COMMITTED if the schedule changed after the snapshot.
+-- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
+--         and writes nothing, so every deployment can repeat it.
+--         If the timing is unchanged, the next tick is kept, even if overdue. New timing starts
+--         from now or from the overdue tick, but never before a tick that was already processed.
 create or replace function schedule(
   name text,
   queue text,
@@ -42,7 +42,7 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
   before schedule;
-  made schedule;
+  updated schedule;
 begin
   perform _check_caller('schedule');
   perform _check_schedule(name, misfire, misfire_window, overlap);
@@ -59,62 +59,62 @@ begin
   perform _check_options(options);
 
   select * into before from schedule s where s.name = schedule.name collate "C";
-  made := before;
-  made.name := name;
-  made.queue := queue;
-  made.cron := cron;
-  made.times := _parse_cron(cron);
-  made.every := _fixed_interval(every);
-  made.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
-  made.misfire := coalesce(misfire, 'one');
-  made.misfire_window := coalesce(
+  updated := before;
+  updated.name := name;
+  updated.queue := queue;
+  updated.cron := cron;
+  updated.times := _parse_cron(cron);
+  updated.every := _fixed_interval(every);
+  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
+  updated.misfire := coalesce(misfire, 'one');
+  updated.misfire_window := coalesce(
     _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
-  made.overlap := coalesce(overlap, 'allow');
-  made.priority := coalesce(priority, 0);
-  made.max_attempts := max_attempts;
-  made.visibility_timeout := _fixed_interval(visibility_timeout);
-  made.expires_in := _fixed_interval(expires_in);
-  made.retry_backoff := retry_backoff;
-  made.retry_factor := retry_factor;
-  made.retry_delay := _fixed_interval(retry_delay);
-  made.retry_max_delay := _fixed_interval(retry_max_delay);
-  made.retry_jitter := retry_jitter;
-  made.group_key := group_key;
-  made.dedup_key := dedup_key;
-  made.headers := headers;
-  made.payload := payload;
-  if made is not distinct from before then
+  updated.overlap := coalesce(overlap, 'allow');
+  updated.priority := coalesce(priority, 0);
+  updated.max_attempts := max_attempts;
+  updated.visibility_timeout := _fixed_interval(visibility_timeout);
+  updated.expires_in := _fixed_interval(expires_in);
+  updated.retry_backoff := retry_backoff;
+  updated.retry_factor := retry_factor;
+  updated.retry_delay := _fixed_interval(retry_delay);
+  updated.retry_max_delay := _fixed_interval(retry_max_delay);
+  updated.retry_jitter := retry_jitter;
+  updated.group_key := group_key;
+  updated.dedup_key := dedup_key;
+  updated.headers := headers;
+  updated.payload := payload;
+  if updated is not distinct from before then
     return false;
   end if;
-  if _next_tick(made.times, made.every, made.timezone, clock) = 'infinity' then
+  if _next_tick(updated.times, updated.every, updated.timezone, clock) = 'infinity' then
     raise exception 'the schedule would never run'
       using errcode = '22023',
         detail = format('cron "%s"', left(cron, 200)),
-        hint = 'No month has such a day.';
+        hint = 'The day of month does not occur in the selected months.';
   end if;
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
-    made.paused := coalesce(before.paused, false);
-    made.last_run_at := before.last_run_at;
-    made.last_job_id := before.last_job_id;
-    made.last_skip_at := before.last_skip_at;
-    made.tick_at := case
-      when made.paused
+    updated.paused := coalesce(before.paused, false);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when updated.paused
         or (before.cron, before.every, before.timezone)
-          is not distinct from (made.cron, made.every, made.timezone)
+          is not distinct from (updated.cron, updated.every, updated.timezone)
         then before.tick_at
-      else _next_tick(made.times, made.every, made.timezone, greatest(
+      else _next_tick(updated.times, updated.every, updated.timezone, greatest(
         before.last_run_at, before.last_skip_at,
         least(clock, before.tick_at - interval '1 microsecond')))
     end;
-    made.due_at := made.tick_at;
-    made.last_error := null;
-    made.changed_at := clock;
-    insert into schedule values (made.*) on conflict do nothing;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    insert into schedule values (updated.*) on conflict do nothing;
     exit when found;
   end loop;
-  if made.tick_at < clock + interval '1 minute' then
+  if updated.tick_at < clock + interval '1 minute' then
     perform _notify_if_idle(target.id);
   end if;
   return true;
@@ -122,12 +122,12 @@ end
 $$;
 
 comment on function schedule is
-  'Makes a job in a queue at each tick, under a name; a schedule of that name is changed to this. '
-  'Either cron, five fields (minute, hour, day of month, month, day of week) or @hourly, @daily, '
-  '@weekly, @monthly, @yearly, in timezone, an IANA name, default UTC; or every, an interval of at '
-  'least 1 s, counted from 1970-01-01 UTC. Jobs have the payload, and in their headers '
-  '{"schedule": name, "tick": instant}; priority and the other options as in enqueue. misfire: of '
-  'ticks that were missed run the last one (one, the default), each (all), or none (skip); none '
-  'that is later than misfire_window, default 2 min with skip, else unlimited. overlap: whether '
-  'a tick makes a job while the one before is not finished, allow (the default) or skip. Answers '
-  'whether anything changed. Errors: JQ001, JQ005, JQ007, 22023.';
+  'Creates or replaces a named schedule that enqueues a job at each tick. Returns whether anything '
+  'changed. Pass either cron or every. cron has five fields (minute, hour, day of month, month, '
+  'day of week) or is @hourly, @daily, @weekly, @monthly or @yearly; timezone is an IANA name, '
+  'default UTC. every is an interval of at least 1 s, counted from 1970-01-01 UTC. Each job gets '
+  'the payload and the headers {"schedule": name, "tick": time}. Job options are as in enqueue. '
+  'misfire selects which missed ticks run: the latest (one, the default), each (all) or none '
+  '(skip). A tick overdue by more than misfire_window is dropped; the default is 2 min with skip, '
+  'otherwise unlimited. overlap is allow (the default), or skip to omit a tick while the previous '
+  'job is unfinished. Errors: JQ001, JQ005, JQ007, 22023.';

@@ -1,6 +1,6 @@
--- unschedule: removes a schedule. The jobs that it made stay.
+-- unschedule: deletes a schedule but not its jobs.
 --
--- Locks:  the schedule's row: a tick that is just making its job is waited for.
+-- Locks:  the schedule's row; waits for a tick in progress.
 -- Raises: 22023 for null.
 create or replace function unschedule(name text)
 returns boolean
@@ -20,4 +20,5 @@ end
 $$;
 
 comment on function unschedule is
-  'Removes a schedule; the jobs that it made stay. Answers false if there was none. Errors: 22023.';
+  'Deletes a schedule. Existing jobs are not affected. Returns false if there was no such '
+  'schedule. Errors: 22023.';

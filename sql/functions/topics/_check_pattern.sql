@@ -1,4 +1,4 @@
--- _check_pattern: refuses what cannot be a pattern of topics.
+-- _check_pattern: rejects an invalid topic pattern.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -18,10 +18,11 @@ begin
     raise exception 'pattern is not valid'
       using errcode = '22023',
         detail = format('pattern "%s"', left(pattern, 300)),
-        hint = 'It is words as in a topic with a dot between, 255 bytes at most. In place of a '
-          'word, * stands for one word and # for any number of them: orders.*.paid, orders.#';
+        hint =
+          'A pattern is a topic of at most 255 bytes in which * matches one word and # zero or '
+          'more, such as orders.*.paid or orders.#';
   end if;
 end
 $$;
 
-comment on function _check_pattern is 'Refuses an invalid pattern of topics (22023). Private.';
+comment on function _check_pattern is 'Rejects an invalid topic pattern. Private.';

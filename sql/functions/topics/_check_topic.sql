@@ -1,4 +1,4 @@
--- _check_topic: refuses what cannot be a topic.
+-- _check_topic: rejects an invalid topic.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -18,10 +18,11 @@ begin
     raise exception 'topic is not valid'
       using errcode = '22023',
         detail = format('topic "%s"', left(topic, 300)),
-        hint = 'It is words of ASCII letters, digits and _ - : / with a dot between, such as '
-          'orders.eu.paid, 255 bytes at most.';
+        hint =
+          'A topic has at most 255 bytes of dot-separated words, such as orders.eu.paid. Words '
+          'consist of ASCII letters, digits and _ - : /';
   end if;
 end
 $$;
 
-comment on function _check_topic is 'Refuses an invalid topic (22023). Private.';
+comment on function _check_topic is 'Rejects an invalid topic. Private.';

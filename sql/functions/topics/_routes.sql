@@ -1,13 +1,12 @@
--- _routes: the subscriptions whose pattern a topic matches.
+-- _routes: returns the subscriptions whose pattern matches a topic.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Follows the topic word by word down the tree of patterns that the index is. `begun` is
---         the beginning of a pattern that has matched the words before `place`; it goes on with the
---         next word, with * in its place, with # at no cost, and after a # with any word passed
---         over. Beginnings that no pattern has are left at once. So the cost grows with the words
---         and not with the subscriptions: 0.2 ms among 10,000 patterns, where trying each as a
---         regular expression took 370.
+-- Notes:  Searches the index of patterns as a trie, so the cost depends on the length of the topic
+--         rather than on the number of subscriptions. `prefix` is the start of a pattern that
+--         matches the words before `next_word`. Each step appends the word, appends * for it,
+--         appends # without consuming a word, or consumes a word after a #. A prefix that no
+--         pattern has is discarded.
 create or replace function _routes(topic text)
 returns table (queue_id bigint, pattern text)
 language plpgsql
@@ -21,35 +20,35 @@ as $$
 #variable_conflict use_column
 declare
   words constant text[] := string_to_array(topic, '.');
-  ending constant integer := cardinality(words) + 1;
+  past_end constant integer := cardinality(words) + 1;
 begin
   return query
-  with recursive way (begun, place) as (
+  with recursive trie (prefix, next_word) as (
     select '' collate "C", 1
     union
-    select n.begun, n.place
-    from way w
+    select n.prefix, n.next_word
+    from trie w
     cross join lateral (
       values
-        (w.begun || words[w.place] collate "C" || '.', w.place + 1),
-        (w.begun || '*.', w.place + 1),
-        (w.begun || '#.', w.place),
-        (case when right(w.begun, 2) = '#.' then w.begun end, w.place + 1)
-    ) n (begun, place)
-    where n.place <= ending
+        (w.prefix || words[w.next_word] collate "C" || '.', w.next_word + 1),
+        (w.prefix || '*.', w.next_word + 1),
+        (w.prefix || '#.', w.next_word),
+        (case when right(w.prefix, 2) = '#.' then w.prefix end, w.next_word + 1)
+    ) n (prefix, next_word)
+    where n.next_word <= past_end
       and exists (
         select from subscription s
-        where s.pattern || '.' >= n.begun and s.pattern || '.' < left(n.begun, -1) || '/'
+        where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
         order by s.pattern || '.'
         offset 0)
   )
   select s.queue_id, s.pattern
-  from way w
+  from trie w
   cross join lateral (
-    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.begun offset 0
+    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.prefix offset 0
   ) s
-  where w.place = ending;
+  where w.next_word = past_end;
 end
 $$;
 
-comment on function _routes is 'The subscriptions whose pattern the topic matches. Private.';
+comment on function _routes is 'Returns the subscriptions whose pattern matches a topic. Private.';

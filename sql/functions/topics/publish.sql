@@ -1,14 +1,13 @@
--- publish: puts a job into each queue that has subscribed to a topic, in the caller's transaction:
--- into all of them or, if that rolls back, into none.
+-- publish: adds a job to every queue subscribed to a topic, in the caller's transaction.
 --
--- Locks:  as enqueue, queue by queue in the order of their ids.
--- Raises: as enqueue, before anything is inserted; 22023 for a bad topic; JQ004 if `strict` and
---         nobody listens.
--- Notes:  Who listens is looked up once, and the usual call makes all jobs in one statement. A
---         queue that is dropped meanwhile gets its job all the same, as from enqueue, and sweep
---         puts it among the dead. With a dedup_key, or where a queue has a policy, enqueue has to
---         decide, queue by queue; while one is waited for, another may be dropped: then all is
---         undone and routed again. That costs a subtransaction.
+-- Locks:  as enqueue, in queue id order.
+-- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
+--         queue is subscribed.
+-- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
+--         still receives its job, which sweep later moves to dead_job.
+--         A dedup_key or a queue policy requires one enqueue per queue. A queue may be dropped
+--         while an earlier one blocks, so these calls run in a subtransaction, which is then rolled
+--         back before the topic is routed again.
 create or replace function publish(
   topic text,
   payload jsonb default '{}',
@@ -56,14 +55,14 @@ begin
       from queue q
       where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
       order by q.id);
-    -- What the strictest accepts all do; and a fault is one even if nobody listens.
+    -- Validate against the smallest max_payload, and even if no queue is subscribed.
     select * into target from unnest(targets) t order by t.max_payload limit 1;
     perform _check_job(target, payload, headers, priority, delay, run_at);
     if strict and cardinality(targets) = 0 then
       raise exception 'no queue has subscribed to the topic'
         using errcode = 'JQ004',
           detail = format('topic "%s"', topic),
-          hint = 'Let one subscribe, or publish without strict.';
+          hint = 'Subscribe a queue, or publish without strict.';
     end if;
     exit when dedup_key is null
       and not exists (select from unnest(targets) t where t.policy <> 'standard');
@@ -77,7 +76,7 @@ begin
       from unnest(targets) t;
       return cardinality(targets)::bigint;
     exception when sqlstate 'JQ001' then
-      -- Dropped meanwhile.
+      -- A queue was dropped concurrently. Route again.
     end;
   end loop;
 
@@ -88,15 +87,16 @@ begin
       perform _add_lane(lane, ordered => group_key is not null);
     end if;
   end loop;
-  run_at := case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
+  run_at := case when delay is null then greatest(clock, run_at)
+    else clock + _fixed_interval(delay) end;
   insert into job (
     lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
     headers, payload
   )
   select _lane_id(t.id, priority), run_at, clock, t.version,
     case when group_key is not null then _turn_queued() end,
-    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in), t.keep_done, group_key,
-    headers, payload
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in),
+    t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
     perform _notify_if_idle(t.id) from unnest(targets) t;
@@ -106,9 +106,9 @@ end
 $$;
 
 comment on function publish is
-  'Puts a job into each queue that has a subscription matching the topic, one however many match, '
-  'all in the caller''s transaction. Answers how many queues have it: 0 if nobody listens, or '
-  'JQ004 with strict. The headers get {"topic": topic} unless they have that key. A dedup_key '
-  'counts in each queue for itself, as in enqueue; one that holds it already is counted too. '
-  'Where a queue has a policy, this goes before group_key, and singleton before dedup_mode. '
-  'Attempts and retries are those of each queue. Errors: as enqueue, JQ004, 22023.';
+  'Adds one job to every queue with a subscription that matches the topic, in the caller''s '
+  'transaction. Returns the number of matching queues; if there is none, returns 0, or raises '
+  'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
+  'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
+  'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
+  'its own attempt and retry settings. Errors: as enqueue, JQ004, 22023.';

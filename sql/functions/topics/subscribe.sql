@@ -1,9 +1,9 @@
--- subscribe: lets a queue have a job for everything that is published under matching topics.
+-- subscribe: subscribes a queue to the topics that match a pattern.
 --
--- Locks:  as _lock_queue_table; the queue's row, so that an old snapshot cannot subscribe a queue that
---         is gone.
--- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern; 40001 above READ COMMITTED if
---         another transaction has just changed the queue or its subscriptions.
+-- Locks:  as _lock_queue_table; the queue's row, so that a transaction with an old snapshot cannot
+--         subscribe a dropped queue.
+-- Raises: JQ001 no such queue; 22023 for nulls or an invalid pattern; 40001 above READ COMMITTED if
+--         the queue or its subscriptions changed after the snapshot.
 create or replace function subscribe(pattern text, queue text)
 returns boolean
 language plpgsql
@@ -27,7 +27,7 @@ end
 $$;
 
 comment on function subscribe is
-  'Lets a queue have a job for everything that is published under a topic that matches the '
-  'pattern. Words as in a topic, with dots between; * stands for exactly one word, # for any '
-  'number of them, none included. Answers false if the queue had this pattern already. Errors: '
-  'JQ001, 22023; 40001 above READ COMMITTED if another transaction has just changed the queue.';
+  'Subscribes a queue to the topics that match a pattern. A pattern consists of words separated by '
+  'dots; * matches exactly one word and # matches zero or more. Returns false if the subscription '
+  'already exists. Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction '
+  'changed the queue.';

@@ -1,4 +1,4 @@
--- test_routing: which queues would get a job published under a topic, and by which patterns.
+-- test_routing: returns the subscriptions that match a topic.
 --
 -- Locks:  none.
 -- Raises: 22023 for a bad topic.
@@ -21,5 +21,5 @@ end
 $$;
 
 comment on function test_routing is
-  'Which queues would get a job published under the topic, and by which patterns: one row for '
-  'each (queue, pattern). Publishes nothing. Errors: 22023.';
+  'Returns the queue and pattern of each subscription that matches the topic, without publishing '
+  'anything. Errors: 22023.';

@@ -1,8 +1,7 @@
--- unsubscribe: takes a pattern back from a queue.
+-- unsubscribe: deletes a subscription.
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for nulls and a bad pattern.
--- Notes:  Jobs that the queue has already stay.
 create or replace function unsubscribe(pattern text, queue text)
 returns boolean
 language plpgsql
@@ -24,5 +23,5 @@ end
 $$;
 
 comment on function unsubscribe is
-  'Takes a pattern back from a queue, word for word as it was given to subscribe; jobs that are '
-  'there stay. Answers false if the queue had it not. Errors: JQ001, 22023.';
+  'Deletes a subscription. pattern must be exactly as it was passed to subscribe. Existing jobs '
+  'are not affected. Returns false if there was no such subscription. Errors: JQ001, 22023.';

@@ -1,10 +1,10 @@
--- _capabilities: who may call what: the one place that says so.
+-- _capabilities: returns the functions and views that each capability may use.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Siblings, not a ladder: a producer cannot settle, a worker cannot administer. `owner`
---         stands for what nobody is given. _now is among the observer's because views call it as
---         the reader.
+-- Notes:  Capabilities do not include each other: a producer cannot settle jobs and a worker cannot
+--         administer queues. `owner` cannot be granted. Observers need _now because views call it
+--         with the reader's privileges.
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
 language sql
@@ -89,4 +89,4 @@ as $$
 $$;
 
 comment on function _capabilities is
-  'Which capability may use which function or view, one row each: the access matrix. Private.';
+  'Returns the functions and views that each capability may use. Private.';

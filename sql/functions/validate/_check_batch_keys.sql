@@ -1,8 +1,9 @@
--- _check_batch_keys: _check_dedup and _check_group for a batch, whose options hold for all its items.
+-- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
 -- Locks:  none.
 -- Raises: 22023; DETAIL names the item.
--- Notes:  A batch with keys may have items without: their mode is checked all the same.
+-- Notes:  The dedup options apply to the whole batch, so they are also checked for items without a
+--         key. '-' stands in for the missing key.
 create or replace function _check_batch_keys(
   dedup_keys text[],
   dedup_mode text,
@@ -28,4 +29,4 @@ end
 $$;
 
 comment on function _check_batch_keys is
-  'Refuses impossible dedup and group keys of a batch (22023). Private.';
+  'Validates the dedup options and group keys of a batch. Private.';

@@ -1,8 +1,8 @@
--- _check_dead_letter: refuses a dead letter that cannot become a job of its queue of origin again.
+-- _check_dead_letter: rejects a dead letter that its original queue cannot accept.
 --
 -- Locks:  none.
--- Raises: JQ001 the queue is gone; JQ007 it takes smaller payloads now; 22023 headers that are no
---         object. DETAIL names the letter.
+-- Raises: JQ001 if the queue was dropped; JQ007 if the payload exceeds its current max_payload;
+--         22023 if headers is not an object. DETAIL names the dead letter.
 create or replace function _check_dead_letter(
   letter_id bigint,
   queue text,
@@ -18,7 +18,7 @@ declare
   detail text;
   hint text;
 begin
-  -- Only a bad one pays for the subtransaction.
+  -- Avoid the subtransaction for a valid dead letter.
   if exists (
     select
     from queue q
@@ -40,4 +40,4 @@ end
 $$;
 
 comment on function _check_dead_letter is
-  'Refuses a dead letter that cannot be replayed (JQ001, JQ007, 22023), naming it. Private.';
+  'Rejects a dead letter that its original queue cannot accept. Private.';

@@ -1,8 +1,8 @@
--- _check_dedup: refuses dedup options that cannot be, or not together. timed: whether the job has a
--- delay or run_at.
+-- _check_dedup: rejects invalid or conflicting dedup options.
 --
 -- Locks:  none.
 -- Raises: 22023.
+-- Notes:  timed is true if the job has a delay or run_at. item is its index in a batch.
 create or replace function _check_dedup(
   dedup_key text,
   dedup_mode text,
@@ -22,34 +22,32 @@ begin
       using errcode = '22023',
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
-        hint = 'For a longer one use its hash.';
+        hint = 'Hash longer keys.';
   end if;
   if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
     return;
   end if;
   perform _check_choice('dedup_mode', dedup_mode, '{ignore,replace,debounce}');
   if dedup_key is null then
-    raise exception 'dedup_mode, dedup_for and dedup_max_wait need a dedup_key'
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
       using errcode = '22023';
   end if;
   perform _check_duration('dedup_for', dedup_for);
   perform _check_duration('dedup_max_wait', dedup_max_wait);
   if dedup_mode = 'debounce' and dedup_for is null then
-    raise exception 'debounce needs dedup_for'
-      using errcode = '22023', hint = 'How long it has to be quiet before the job runs.';
+    raise exception 'dedup_mode "debounce" requires dedup_for'
+      using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';
   end if;
   if dedup_mode = 'debounce' and timed then
-    raise exception 'debounce sets the run time itself'
+    raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
       using errcode = '22023',
         detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
-        hint = 'Leave them out: dedup_for and dedup_max_wait say when it runs.';
+        hint = 'dedup_for and dedup_max_wait determine the run time.';
   end if;
   if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
-    raise exception 'dedup_max_wait is for debounce' using errcode = '22023';
+    raise exception 'dedup_max_wait requires dedup_mode "debounce"' using errcode = '22023';
   end if;
 end
 $$;
 
-comment on function _check_dedup is
-  'Refuses impossible dedup options (22023), naming the item of a batch; null means not given. '
-  'Private.';
+comment on function _check_dedup is 'Rejects invalid or conflicting dedup options. Private.';

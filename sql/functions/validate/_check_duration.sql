@@ -1,10 +1,11 @@
--- _check_duration: refuses a duration outside 0 to 9,007,199,254,740 ms, the range in which every
--- whole millisecond is exact in a double. Null is accepted: the option was not given.
+-- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
+-- infinity if forever is true.
 --
 -- Locks:  none.
 -- Raises: 22023.
--- Notes:  Compared twice: PostgreSQL compares with years of 360 days, and _fixed_interval counts 365.25, so
---         that '-1 year 360 days' is 0 for the first and minus five days for the second.
+-- Notes:  A double represents every whole millisecond of this range exactly.
+--         The range is tested twice because interval comparison uses 360-day years and
+--         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
 create or replace function _check_duration(
   what text,
   duration interval,
@@ -30,6 +31,4 @@ begin
 end
 $$;
 
-comment on function _check_duration is
-  'Refuses a duration outside 0 to 9007199254740 ms (22023); null passes, and infinity where '
-  'asked for. Private.';
+comment on function _check_duration is 'Rejects a duration outside 0 to 9007199254740 ms. Private.';

@@ -1,8 +1,8 @@
--- _check_filter: refuses a queue or state that no job can have; null passes.
+-- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  A dropped queue still has dead and done jobs, so its name passes.
+-- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
 create or replace function _check_filter(queue text, state text)
 returns void
 language plpgsql
@@ -20,5 +20,4 @@ begin
 end
 $$;
 
-comment on function _check_filter is
-  'Refuses a queue name that was never used (JQ001) and an unknown state (22023). Private.';
+comment on function _check_filter is 'Rejects an unknown queue or state in a job filter. Private.';

@@ -1,4 +1,4 @@
--- _check_group: refuses a group key that cannot be; null means not given.
+-- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -14,10 +14,9 @@ begin
       using errcode = '22023',
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
-        hint = 'For a longer one use its hash.';
+        hint = 'Hash longer keys.';
   end if;
 end
 $$;
 
-comment on function _check_group is
-  'Refuses an impossible group_key (22023), naming the item of a batch; null passes. Private.';
+comment on function _check_group is 'Rejects an empty or oversized group key. Private.';

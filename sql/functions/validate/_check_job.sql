@@ -1,7 +1,9 @@
--- _check_job: refuses what cannot become a job.
+-- _check_job: validates the payload, headers, priority and run time of a job.
 --
 -- Locks:  none.
--- Raises: JQ007 payload or headers too large; 22023 the rest.
+-- Raises: JQ007 if the payload or headers are too large; otherwise 22023.
+-- Notes:  Sizes are measured as JSON text, because a small stored value such as 1e131071 prints as
+--         131,072 bytes.
 create or replace function _check_job(
   target queue,
   payload jsonb,
@@ -20,7 +22,7 @@ declare
 begin
   if payload is null then
     raise exception 'payload must not be null'
-      using errcode = '22023', hint = 'For a job without one use ''{}'' or ''null''::jsonb.';
+      using errcode = '22023', hint = 'For an empty payload, use ''{}'' or ''null''::jsonb.';
   end if;
   size := octet_length(payload::text);
   if size > target.max_payload then
@@ -46,7 +48,7 @@ begin
     raise exception 'priority is out of range'
       using errcode = '22023',
         detail = format('priority = %s', priority),
-        hint = 'It is -32768 to 32767; higher runs first.';
+        hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
   if delay is not null then
     perform _check_duration('delay', delay);
@@ -57,10 +59,10 @@ begin
     raise exception 'run_at is out of range'
       using errcode = '22023',
         detail = format('run_at = %s', run_at),
-        hint = 'It is an instant of the next 285 years, or a past one, which means now.';
+        hint = 'Use a finite time at most 285 years from now. A past time means now.';
   end if;
 end
 $$;
 
 comment on function _check_job is
-  'Refuses a payload, headers, priority, delay or run_at that cannot be (JQ007, 22023). Private.';
+  'Validates the payload, headers, priority and run time of a job. Private.';

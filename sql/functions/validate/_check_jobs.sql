@@ -1,7 +1,7 @@
--- _check_jobs: refuses a batch of which some item cannot become a job.
+-- _check_jobs: raises the error of _check_job for the first invalid item of a batch.
 --
 -- Locks:  none.
--- Raises: JQ007, 22023; DETAIL names the first such item.
+-- Raises: JQ007, 22023; DETAIL names the item.
 create or replace function _check_jobs(
   target queue,
   payloads jsonb[],
@@ -16,11 +16,11 @@ stable
 set search_path from current
 as $$
 declare
-  suspect record;
+  invalid record;
   detail text;
   hint text;
 begin
-  select * into suspect
+  select * into invalid
   from unnest(payloads, headers, priorities, delays, run_ats)
     with ordinality u (payload, headers, priority, delay, run_at, ordinal)
   where not _is_valid_job(
@@ -31,16 +31,16 @@ begin
     return;
   end if;
   begin
-    perform _check_job(target, suspect.payload, suspect.headers, coalesce(suspect.priority, 0),
-      suspect.delay, suspect.run_at);
+    perform _check_job(target, invalid.payload, invalid.headers, coalesce(invalid.priority, 0),
+      invalid.delay, invalid.run_at);
   exception when others then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
       using errcode = sqlstate, hint = hint,
-        detail = concat_ws(': ', format('item %s', suspect.ordinal), nullif(detail, ''));
+        detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
   end;
 end
 $$;
 
 comment on function _check_jobs is
-  'Raises what _check_job raises for the first item that cannot be a job, naming it. Private.';
+  'Raises the error of _check_job for the first invalid item of a batch. Private.';

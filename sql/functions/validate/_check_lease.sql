@@ -1,4 +1,4 @@
--- _check_lease: refuses a duration that cannot be the length of a lease; null passes.
+-- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -17,4 +17,4 @@ begin
 end
 $$;
 
-comment on function _check_lease is 'Refuses a duration that no lease may have (22023). Private.';
+comment on function _check_lease is 'Rejects an invalid lease duration. Private.';

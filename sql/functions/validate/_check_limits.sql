@@ -1,5 +1,4 @@
--- _check_limits: refuses a policy, limits and group settings that make no sense; null means not
--- given.
+-- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -29,14 +28,16 @@ begin
     raise exception '% is out of range', name
       using errcode = '22023',
         detail = format('%s = %s', name, value),
-        hint = 'It is 1 to 10000. For none use reset of alter_queue, to stop a queue pause_queue.';
+        hint =
+          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
+          'queue, use pause_queue.';
   end if;
   perform _check_duration('rate_interval', rate_interval);
   if rate_interval < interval '1 ms' then
     raise exception 'rate_interval is out of range'
       using errcode = '22023',
         detail = format('rate_interval = %s', rate_interval),
-        hint = 'It is 1 ms or more.';
+        hint = 'The minimum is 1 ms.';
   end if;
   perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
   perform _check_choice('dead_group', dead_group, '{skip,block}');
@@ -44,4 +45,4 @@ end
 $$;
 
 comment on function _check_limits is
-  'Refuses a nonsensical policy, limits and group settings (22023); null means not given. Private.';
+  'Validates the policy, limits and group settings of a queue. Private.';

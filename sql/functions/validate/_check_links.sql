@@ -1,4 +1,4 @@
--- _check_links: refuses what cannot say for whom a job is to wait; null means not given.
+-- _check_links: validates depends_on and on_dead. Null is accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -10,17 +10,16 @@ set search_path from current
 as $$
 begin
   if exists (select from unnest(depends_on) u (id) where u.id is null) then
-    raise exception 'depends_on must not hold nulls' using errcode = '22023';
+    raise exception 'depends_on must not contain nulls' using errcode = '22023';
   end if;
   if cardinality(depends_on) > 1000 then
     raise exception 'depends_on names too many jobs'
       using errcode = '22023',
-        detail = format('%s of them, at most 1000', cardinality(depends_on)),
+        detail = format('%s jobs, the limit is 1000', cardinality(depends_on)),
         hint = 'Make them children of one job, and depend on that.';
   end if;
   perform _check_choice('on_dead', on_dead, '{run,cancel,hold}');
 end
 $$;
 
-comment on function _check_links is
-  'Refuses an impossible depends_on or on_dead (22023); null passes. Private.';
+comment on function _check_links is 'Validates depends_on and on_dead. Private.';

@@ -1,4 +1,4 @@
--- _check_node: refuses a node of a tree that is no job's description.
+-- _check_node: validates the structure of one node of a job tree.
 --
 -- Locks:  none.
 -- Raises: 22023; JQ005 unknown key.
@@ -20,7 +20,7 @@ begin
   if depth > max_depth then
     raise exception 'the tree is too deep'
       using errcode = '22023',
-        hint = format('It may have %s levels below its root: see max_depth.', max_depth);
+        hint = format('max_depth allows %s levels below the root.', max_depth);
   end if;
   select k into key
   from jsonb_object_keys(node) k
@@ -34,9 +34,10 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint = 'A job takes what enqueue takes, and children; only the root a parent_id.';
+        hint =
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.';
   end if;
 end
 $$;
 
-comment on function _check_node is 'Refuses what describes no job of a tree. Private.';
+comment on function _check_node is 'Validates the structure of one node of a job tree. Private.';

@@ -1,9 +1,9 @@
--- _check_options: refuses keys of an options object that nobody would read.
+-- _check_options: rejects unknown keys in an options object.
 --
 -- Locks:  none.
 -- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
--- Notes:  `options` is where functions grow without a second signature. No option exists yet, so
---         every key is unknown.
+-- Notes:  `options` lets a function gain arguments without changing its signature. No option is
+--         defined yet, so every key is unknown.
 create or replace function _check_options(options jsonb)
 returns void
 language plpgsql
@@ -29,5 +29,4 @@ begin
 end
 $$;
 
-comment on function _check_options is
-  'Refuses an options object with unknown keys (JQ005). Private.';
+comment on function _check_options is 'Rejects unknown keys in an options object. Private.';

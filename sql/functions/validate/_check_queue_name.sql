@@ -1,4 +1,4 @@
--- _check_queue_name: refuses a name that no queue may have.
+-- _check_queue_name: rejects an invalid or reserved queue name.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -22,10 +22,9 @@ begin
     raise exception 'queue name is reserved'
       using errcode = '22023',
         detail = format('queue "%s"', queue),
-        hint = 'Names beginning with pgq. are kept for the system.';
+        hint = 'Choose a name that does not start with "pgq.".';
   end if;
 end
 $$;
 
-comment on function _check_queue_name is
-  'Refuses an invalid or reserved queue name (22023). Private.';
+comment on function _check_queue_name is 'Rejects an invalid or reserved queue name. Private.';

@@ -1,5 +1,5 @@
--- _check_run_options: refuses values that make no sense for how a job runs; null means not given.
--- The same for a queue's settings and for one job's.
+-- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
+-- accepted.
 --
 -- Locks:  none.
 -- Raises: 22023.
@@ -35,7 +35,7 @@ begin
     raise exception 'retry_factor is out of range'
       using errcode = '22023',
         detail = format('retry_factor = %s', retry_factor),
-        hint = 'It is 1 to 1000.';
+        hint = 'The range is 1 to 1000.';
   end if;
   if retry_jitter is not null
     and not coalesce(lower(retry_jitter) >= 0 and upper(retry_jitter) <= 10, false)
@@ -43,11 +43,10 @@ begin
     raise exception 'retry_jitter is out of range'
       using errcode = '22023',
         detail = format('retry_jitter = %s', retry_jitter),
-        hint = 'It is a range within [0,10], such as [0.8,1.2] or, for none, [1,1].';
+        hint = 'Use a range within [0,10], such as [0.8,1.2], or [1,1] for no jitter.';
   end if;
 end
 $$;
 
 comment on function _check_run_options is
-  'Refuses nonsensical attempts, durations and retry settings (22023); null means not given. '
-  'Private.';
+  'Validates the lease, expiry and retry options of a job or queue. Private.';

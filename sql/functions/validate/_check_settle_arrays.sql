@@ -1,8 +1,8 @@
--- _check_settle_arrays: refuses arrays that do not describe one item per place.
+-- _check_settle_arrays: validates the arrays of a batch to settle.
 --
 -- Locks:  none.
--- Raises: 22023 for null arrays, null ids or tokens, several dimensions, unequal lengths, and
---         arrays that do not count from 1: the places of an item would not agree.
+-- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
+-- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
 create or replace function _check_settle_arrays(
   job_ids bigint[],
   tokens bigint[],
@@ -22,11 +22,9 @@ begin
     array['job_ids', 'tokens'] || names,
     array[_array_bounds(job_ids), _array_bounds(tokens)] || others);
   if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
-    raise exception 'job_ids and tokens must not hold nulls' using errcode = '22023';
+    raise exception 'job_ids and tokens must not contain nulls' using errcode = '22023';
   end if;
 end
 $$;
 
-comment on function _check_settle_arrays is
-  'Refuses item arrays with nulls, of unequal length or not counted from 1 (22023); `others` are '
-  'the _array_bounds of further arrays, null for those not given. Private.';
+comment on function _check_settle_arrays is 'Validates the arrays of a batch to settle. Private.';

@@ -1,8 +1,8 @@
--- _is_valid_job: whether an item of a batch can become a job; _check_job words what is wrong with it.
+-- _is_valid_job: returns whether _check_job would accept these arguments.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Null for headers, priority, delay or run_at means not given. delay as in _check_duration.
+-- Notes:  Inlined, so that a batch is validated without a function call for each item.
 create or replace function _is_valid_job(
   payload jsonb,
   headers jsonb,
@@ -26,4 +26,4 @@ return coalesce(octet_length(payload::text) <= max_payload, false)
     or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
 
 comment on function _is_valid_job is
-  'Whether these can become a job of a queue with that max_payload. Private.';
+  'Returns whether _check_job would accept these arguments. Private.';
