@@ -96,6 +96,7 @@ def test_queues_work_with_a_publication_of_all_tables(
         "alter function pgq_sql.claim set jit = on",
     ],
 )
+@pytest.mark.slow
 def test_the_checks_detect_lost_data(
     conn: Connection, role: Callable[[], str], fault: LiteralString
 ) -> None:

@@ -61,8 +61,8 @@ def publisher(pytestconfig):
         yield private.server, bindir
 
 
-@pytest.mark.parametrize("via_root", [False, True])
-@pytest.mark.parametrize("release", ["0001", "head"])
+@pytest.mark.parametrize("via_root", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("release", ["0001", pytest.param("head", marks=pytest.mark.slow)])
 def test_a_replica_follows_and_takes_over(publisher, release, via_root):
     server, bindir = publisher
     worker, password = server.create_role()
