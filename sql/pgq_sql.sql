@@ -395,8 +395,8 @@ comment on column job.retry_jitter is
 comment on column job.headers is 'JSON object of metadata from the producer, or null.';
 comment on column job.payload is 'JSON payload from the producer.';
 
--- timeline: the WAL timeline (_wal_timeline) on which the queues were last used. If the server is on
--- another one, there was a failover, a recovery or a pg_upgrade, and _handle_failover raises the
+-- timeline: the WAL timeline (_wal_timeline) on which the queues were last used. If the server is
+-- on another one, there was a failover, a recovery or a pg_upgrade, and _handle_failover raises the
 -- epoch.
 --
 -- It is a sequence because every session sees a new value at once, without waiting for a commit.
