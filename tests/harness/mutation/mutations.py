@@ -18,7 +18,13 @@ if TYPE_CHECKING:
 
 FUNCTIONS = ROOT / "sql" / "functions"
 
-REPORTING_FUNCTIONS = ("doctor", "next_run_at", "_job_state")
+REPORTING_FUNCTIONS = (
+    "doctor",
+    "_queue_findings",
+    "_snapshot_findings",
+    "next_run_at",
+    "_job_state",
+)
 """Not mutated because they only report state, like the functions in sql/functions/inspect."""
 
 Edit = tuple[int, int, str]
@@ -36,17 +42,19 @@ TOKEN = re.compile(r"\w+|<=|>=|<>|:=|=>|::|->>?|<<|>>|[^\s\w]")
 
 LOCK = r"for (?:no key update|update|key share|share)(?: of \w+)?"
 LOCKS = re.compile(
-    rf"lock|{LOCK}|_register_producer|_maintain_queue|_evaluate_group_heads|_unpark_group_jobs|_lock_queue_table"
+    rf"lock|{LOCK}|_register_producer|_maintain_queue|_evaluate_group_heads"
+    r"|_unpark_group_jobs|_lock_queue_table"
 )
 """Code that may take locks. The clock must be read again after it."""
 LIMITS = frozenset((
     "run_at", "lease_until", "expires_at", "attempt", "max_running", "rate_limit", "group_limit",
-    "settled", "slot",
+    "horizon", "bucket", "first_due",
 ))  # fmt: skip
 BOUNDARY = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 REVERSED = {"<": ">", "<=": ">=", ">": "<", ">=": "<="}
 CALLS = {
     "_register_producer": "_now()",
+    "_clean_up_jobs": "null",
     "_release_keys_and_slots": "null",
     "_record_link_outcome": "null",
     "_unpark_group_jobs": "0",

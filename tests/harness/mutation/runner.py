@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import psycopg
+import pytest
 
 from harness.mutation.coverage import CALLS
 from harness.mutation.mutations import DECLARED, plant
@@ -37,7 +38,11 @@ if TYPE_CHECKING:
     from support.servers import Server
 
 TESTS = ROOT / "tests" / "python"
-RACES = sorted({*TESTS.glob("races/test_*.py"), *TESTS.rglob("test_interleavings*.py")})
+# test_injection.py checks the test tools, so its failure would say nothing about a mutant.
+RACES = sorted(
+    {*TESTS.glob("races/test_*.py"), *TESTS.rglob("test_interleavings*.py")}
+    - {TESTS / "races/test_injection.py"}
+)
 MAX_RACE_FILES = 4
 """The number of race test files to try for one mutant."""
 LOAD_TESTS = (
@@ -112,16 +117,9 @@ class Gauntlet:
 
     def pytest(self, *tests: str, mutant: str = "", called: Path | None = None) -> str | None:
         """Returns the first test that fails. Paths are relative to tests/python."""
-        command = [
-            sys.executable,
-            "-m",
-            "pytest",
-            "-xqrfE",
-            "--tb=no",
-            "-p",
-            "harness.mutation.coverage",
-        ]
-        command += ["-p", "no:cacheprovider", f"--mutant={mutant}", *tests]
+        command = [sys.executable, "-m", "pytest", "-xqrfE", "--tb=no", "-m", "slow or not slow"]
+        command += ["-p", "harness.mutation.coverage", "-p", "no:cacheprovider"]
+        command += [f"--mutant={mutant}", *tests]
         environ = os.environ | {
             "PGQ_DSN": self.server.dsn(),
             "PYTHONPATH": str(TESTS.parent),
@@ -146,6 +144,8 @@ class Gauntlet:
             return f"timeout in {' '.join(tests)}"
         if process.returncode == 0:
             return None
+        if process.returncode == pytest.ExitCode.USAGE_ERROR:
+            raise LookupError(output)
         if process.returncode < 0:
             # pytest can crash when a connection is closed during a blocked call. It does not
             # report which test was running.
@@ -169,9 +169,14 @@ class Gauntlet:
         return broken[0] if broken else None
 
     def _kills(self, known: str, mutant: Mutant) -> bool:
+        """Returns whether a recorded test still exists and fails with the mutant."""
         if known.endswith(".sql"):
-            return self._failing_file(mutant, [ROOT / known]) is not None
-        return ".py" in known and self.pytest(known, mutant=mutant.name) is not None
+            file = ROOT / known
+            return file.exists() and self._failing_file(mutant, [file]) is not None
+        try:
+            return ".py" in known and self.pytest(known, mutant=mutant.name) is not None
+        except LookupError:
+            return False
 
     def _failing_file(self, mutant: Mutant | None, files: Sequence[Path]) -> str | None:
         """Returns the first of these pgTAP files that fails."""

@@ -1,22 +1,15 @@
-"""Tests notice what is taken out of the engine: a few of what `make lab ARGS=mutants` does."""
-
-from __future__ import annotations
+"""Checks the mutation tools on a sample. `make lab ARGS=mutants` runs every mutant."""
 
 from collections import Counter
-from typing import TYPE_CHECKING
 
-import psycopg
 import pytest
 
 from harness.mutation.equivalent import EQUIVALENT
 from harness.mutation.mutations import DECLARED, KINDS, mutants, plant
 from harness.mutation.runner import Gauntlet
 
-if TYPE_CHECKING:
-    from support.servers import Server
-
-FEWEST = {"revoke": 2}
-"""Of a kind: with less, its pattern does not fit the sources any more."""
+MIN_MUTANTS = {"revoke": 2}
+"""The default is 10. Fewer mutants suggest that a pattern no longer matches the sources."""
 
 KILLERS = {
     "dead_letter_many/lock/1": (
@@ -27,46 +20,46 @@ KILLERS = {
         "[job_id from claim('q', 'w')-4-2-6]"
     ),
     "_sweep_lane/fence/3": (
-        "races/test_order_races.py::test_a_lease_that_is_renewed_while_a_sweep_looks"
+        "races/test_order_races.py::test_sweep_keeps_a_lease_renewed_after_its_snapshot"
     ),
     "_claim_grouped/clock/1": (
-        "races/test_order_races.py::test_a_run_begins_when_its_claim_has_the_locks[as it is]"
+        "races/test_order_races.py::test_lease_starts_after_the_claim_has_its_locks[unchanged]"
     ),
     "promote/comparison/1": (
-        "races/test_interleavings.py::test_a_waiting_job[suspend-commits-promote]"
+        "races/test_interleavings.py::test_races_on_an_unclaimed_job[suspend-commits-promote]"
     ),
     "_sweep_lane/call/1": (
-        "races/test_producer_registration.py::test_who_places_a_job_is_announced[given9-count(*) from sweep()-1]"
+        "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
+        "[given9-count(*) from sweep()-1]"
     ),
 }  # fmt: skip
 
 
-def test_every_pattern_finds_mutants() -> None:
+def test_every_pattern_finds_mutants():
     found = Counter(mutant.kind for mutant in mutants())
-    assert [kind for kind in KINDS if found[kind] < FEWEST.get(kind, 10)] == []
+    assert [kind for kind in KINDS if found[kind] < MIN_MUTANTS.get(kind, 10)] == []
 
 
-def test_every_mutant_can_be_installed(server: Server, template: str) -> None:
-    """One that cannot would be noticed by any test."""
-    with (
-        server.database(template) as name,
-        psycopg.connect(server.dsn(name, server.owner)) as conn,
-    ):
+def test_every_mutant_can_be_installed(conn):
+    """A mutant that fails to install would wrongly count as detected."""
+    with conn.transaction():
         for mutant in mutants():
             plant(conn, mutant)
 
 
-def test_equivalent_mutants_are_where_they_were() -> None:
+def test_equivalent_mutants_match_their_source_lines():
     lines = {mutant.name: mutant.line for mutant in mutants()}
     assert [name for name, (text, _) in EQUIVALENT.items() if text not in lines.get(name, "")] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", KILLERS)
-def test_a_mutant_is_noticed(server: Server, template: str, name: str) -> None:
+def test_a_mutant_is_detected(server, template, name):
     assert Gauntlet(server, template).pytest(KILLERS[name], mutant=name) == KILLERS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", DECLARED)
-def test_the_catalog_tells_of_it(server: Server, template: str, kind: str) -> None:
+def test_a_catalog_check_detects_the_mutant(server, template, kind):
     mutant = next(mutant for mutant in mutants() if mutant.kind == kind)
     assert Gauntlet(server, template).killer(mutant) is not None
