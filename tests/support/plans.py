@@ -1,25 +1,18 @@
-"""What PostgreSQL did inside the functions: the plans of their statements, by auto_explain."""
-
-from __future__ import annotations
+"""Records the plans of the statements inside functions, using auto_explain."""
 
 import json
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import psycopg
 import pytest
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
-    from support.servers import Connection
-
-# What may grow: none of these may be read from end to end.
+# These tables have no size limit, so no call may scan them in full.
 GROWING = frozenset(
     {"job", "link", "dead_job", "done_job", "dedup", "mark", "lane", "subscription"}
 )
-# What each index has to find by itself, and not leave to a filter.
+# The conditions that must appear in each index's Index Cond, rather than in a filter.
 BOUNDS = {
     "job_claim": ("(lane_id = ", "(ROW(run_at, id) >= ROW("),
     "job_pkey": ("(id = ",),
@@ -32,65 +25,63 @@ BOUNDS = {
     "dead_job_pkey": ("(id = ",),
     "dead_job_dead_at": ("(queue_id = ", "(dead_at < "),
     "dead_job_blocks": ("(queue_id = ", "(group_key = "),
-    # While the table is small PostgreSQL 18 may read it whole: only the rows are counted.
+    # PostgreSQL 18 may scan all of it while the table is small, so only the row limit applies.
     "link_of": (),
     "link_on": ("(on_id = ",),
     "dedup_pkey": ("(queue_id = ", "(key "),
     "dedup_sweep": ("(queue_id = ", "(sweep_at "),
     "subscription_words": ("(pattern || ",),
     "subscription_pkey": ("(queue_id = ",),
-    # Read from either end with a limit: only the rows are counted.
+    # Read from either end with a LIMIT, so only the row limit applies.
     "done_job_timezone_idx": (),
     "done_job_pkey": ("(id = ",),
     "done_job_queue_id_done_at_idx": ("(queue_id = ", "(done_at > "),
 }
-NOTHING: Mapping[str, tuple[str, ...]] = {}
 # The partitions of history count as one table.
-PART = re.compile(r"^done_job_(ring_\d+|long|permanent|legacy)(?=_|$)")
+PARTITION = re.compile(r"^done_job_(ring_\d+|long|permanent|legacy)(?=_|$)")
 
 
 @dataclass(frozen=True)
 class Plan:
-    """One executed statement: its text, and its tree of nodes as EXPLAIN (format json) has it."""
+    """An executed statement and its plan, in EXPLAIN's JSON format."""
 
     statement: str
     root: dict[str, Any]
 
-    def nodes(self) -> Iterator[dict[str, Any]]:
-        waiting = [self.root]
-        while waiting:
-            node = waiting.pop()
+    def nodes(self):
+        pending = [self.root]
+        while pending:
+            node = pending.pop()
             yield node
-            waiting += node.get("Plans", [])
+            pending += node.get("Plans", [])
 
     @property
-    def buffers(self) -> int:
-        """Pages touched, by the statements inside too."""
+    def buffers(self):
+        """The pages accessed, including those of nested statements."""
         return int(self.root["Shared Hit Blocks"]) + int(self.root["Shared Read Blocks"])
 
-    def scans(self) -> list[Scan]:
-        """Of the growing tables."""
+    def scans(self):
+        """Return the scans of the growing tables."""
         return [
             Scan(node)
             for node in self.nodes()
             if Scan(node).table in GROWING and node["Node Type"] != "ModifyTable"
         ]
 
-    def walks(self, most: int, also: Mapping[str, tuple[str, ...]] = NOTHING) -> list[str]:
-        """Scans that read more than they are to: by what bounds them, and by what they read.
+    def excessive_scans(self, max_rows, extra_bounds=()):
+        """Describe each unbounded scan, and each scan or sort of more than `max_rows` rows.
 
-        `also`: bounds that will do as well as BOUNDS. Sorts, too: nothing big may be sorted to
-        find its first rows.
+        `extra_bounds` gives index conditions that are accepted in addition to BOUNDS.
         """
         text = " ".join(self.statement.split())[:70]
         faults = [
             f"{scan}: {text}"
             for scan in self.scans()
-            if not scan.bounded(BOUNDS) and not scan.bounded(also)
+            if not scan.bounded(BOUNDS) and not scan.bounded(extra_bounds)
         ]
         for node in self.nodes():
             scan = Scan(node)
-            if (scan.table in GROWING or scan.kind.endswith("Sort")) and scan.rows > most:
+            if (scan.table in GROWING or scan.kind.endswith("Sort")) and scan.rows > max_rows:
                 faults.append(f"{scan}, {scan.rows} rows: {text}")
         return faults
 
@@ -101,54 +92,55 @@ class Scan:
 
     node: dict[str, Any]
 
-    def __str__(self) -> str:
+    def __str__(self):
         return f"{self.kind} {self.index} on {self.table}"
 
     @property
-    def table(self) -> str:
-        return PART.sub("done_job", str(self.node.get("Relation Name", "")))
+    def table(self):
+        return PARTITION.sub("done_job", str(self.node.get("Relation Name", "")))
 
     @property
-    def kind(self) -> str:
+    def kind(self):
         return str(self.node["Node Type"])
 
     @property
-    def index(self) -> str:
-        return PART.sub("done_job", str(self.node.get("Index Name", "")))
+    def index(self):
+        return PARTITION.sub("done_job", str(self.node.get("Index Name", "")))
 
-    def bounded(self, bounds: Mapping[str, tuple[str, ...]]) -> bool:
-        """Whether it reads one range of an index, or rows whose addresses another scan found."""
+    def bounded(self, bounds):
+        """Return whether it reads one index range, or rows by their ctid."""
         if self.kind == "Tid Scan":
             return str(self.node.get("TID Cond", "")).startswith("(ctid = ")
-        told = str(self.node.get("Index Cond", ""))
+        condition = str(self.node.get("Index Cond", ""))
         return (
             self.kind in ("Index Scan", "Index Only Scan")
             and self.index in bounds
-            and all(part in told for part in bounds[self.index])
+            and all(part in condition for part in bounds[self.index])
         )
 
     @property
-    def rows(self) -> int:
-        """Looked at, wanted or not."""
+    def rows(self):
+        """The rows read, including those that a filter removed."""
         each = float(self.node["Actual Rows"]) + float(self.node.get("Rows Removed by Filter", 0))
         return round(each * int(self.node["Actual Loops"]))
 
     @property
-    def pages(self) -> int:
+    def pages(self):
         return int(self.node["Shared Hit Blocks"]) + int(self.node["Shared Read Blocks"])
 
 
-class Watched:
-    """A session whose statements, nested ones included, tell their plans. Needs a superuser."""
+class PlanRecorder:
+    """Records the plans of a superuser session's statements, including nested ones."""
 
-    def __init__(self, conn: Connection) -> None:
+    def __init__(self, conn):
         self.conn = conn
-        self._told: list[str] = []
-        conn.add_notice_handler(self._hear)
+        self.recording = True
+        self._messages = []
+        conn.add_notice_handler(self._record)
         try:
             conn.execute("load 'auto_explain'")
         except psycopg.Error as error:
-            pytest.skip(f"the server cannot tell its plans: {error}")
+            pytest.skip(f"auto_explain is not available: {error}")
         for setting, value in (
             ("log_analyze", "on"),
             ("log_buffers", "on"),
@@ -158,22 +150,25 @@ class Watched:
         ):
             conn.execute(f"set auto_explain.{setting} = {value}".encode())
 
-    def _hear(self, diagnostic: psycopg.errors.Diagnostic) -> None:
-        self._told.append(diagnostic.message_primary or "")
+    def _record(self, diagnostic):
+        self._messages.append(diagnostic.message_primary or "")
 
-    def run(self, query: str, parameters: Sequence[object] = ()) -> list[tuple[Any, ...]]:
-        """Run without listening."""
+    def run(self, query, parameters=()):
+        """Run a query without recording, and return its rows."""
         return self.conn.execute(query.encode(), parameters).fetchall()
 
-    def plans(self, query: str, parameters: Sequence[object] = ()) -> list[Plan]:
-        """Run, and answer the plans of all that ran; the last is the query's own."""
+    def plans(self, query, parameters=()):
+        """Run a query and return all executed plans. The query's own plan is last."""
+        if not self.recording:
+            self.run(query, parameters)
+            return []
         self.conn.execute("set auto_explain.log_min_duration = 0; set client_min_messages = log")
-        self._told.clear()
+        self._messages.clear()
         try:
             self.run(query, parameters)
         finally:
             self.conn.execute("set auto_explain.log_min_duration = -1; reset client_min_messages")
         trees = [
-            json.loads(text.partition("plan:\n")[2]) for text in self._told if "plan:\n" in text
+            json.loads(text.partition("plan:\n")[2]) for text in self._messages if "plan:\n" in text
         ]
         return [Plan(tree["Query Text"], tree["Plan"]) for tree in trees if "Plan" in tree]

@@ -1,20 +1,13 @@
-"""What the installed schema must look like: each rule answers its violations, one line each.
+"""Rules for the installed schema. Each returns one line per violation.
 
-The rules read the catalog, not the sources, so that they hold however the schema was
-installed. schema/test_catalog.py runs them, and plants a violation for each to see it caught.
+The rules read the catalog rather than the source, so they apply to every installation method.
 """
 
-from __future__ import annotations
-
 import re
-from collections.abc import Callable, Iterator
-from typing import LiteralString
-
-from support.servers import Connection
 
 SCHEMA = "pgq_sql"
 
-# The contract of sql/README.md: every error that a function raises bears one of these.
+# The documented SQLSTATEs. A function may raise no other.
 SQLSTATES = frozenset(
     {
         "JQ001",  # no such queue
@@ -22,7 +15,7 @@ SQLSTATES = frozenset(
         "JQ003",  # no such job
         "JQ004",  # not possible in this state
         "JQ005",  # unknown option
-        "JQ006",  # versions don't fit
+        "JQ006",  # version mismatch
         "JQ007",  # payload too large
         "22023",  # bad argument
         "42501",  # not allowed
@@ -43,13 +36,17 @@ DYNAMIC_SQL = frozenset(
     }
 )
 
-# Columns that claim, heartbeat and release change: in an index they would end HOT updates.
+# The planner must inline these, which a SET clause prevents. They are not SECURITY DEFINER and run
+# under the search_path of the function that calls them.
+INLINED = ["_watermark"]
+
+# claim, heartbeat and release update these columns. Indexing one would prevent HOT updates.
 HOT_COLUMNS = frozenset({"attempt", "last_error", "lease_until", "token", "worker"})
 
-# Alembic's own table, with Alembic's own DDL, so that it can take over from the other ways.
-LEDGER = "alembic_version"
+# This table keeps Alembic's DDL, so that Alembic can take over any installation.
+VERSION_TABLE = "alembic_version"
 
-# Types that lose something: time zones, precision, key order's cost, or are SQL's leftovers.
+# These types lose time zones or precision, or have a better replacement.
 UNWANTED_TYPES = frozenset(
     {"timestamp", "time", "timetz", "json", "varchar", "bpchar", "money", "float4", "int2vector"}
 )
@@ -65,19 +62,17 @@ TOKEN = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 
-Rule = Callable[[Connection], list[str]]
 
-
-def tokens(text: str) -> Iterator[tuple[str, str]]:
+def tokens(text):
     """Split SQL into (kind, text); kinds: comment, string, quoted, word, other."""
     for match in TOKEN.finditer(text):
         kind = match.lastgroup
         yield ("string" if kind == "tag" else str(kind)), match.group()
 
 
-def statements(body: str) -> Iterator[list[tuple[str, str]]]:
-    """The tokens of a body, comments left out, cut at semicolons."""
-    found: list[tuple[str, str]] = []
+def statements(body):
+    """Yield the tokens of each statement in a function body, without comments."""
+    found = []
     for kind, text in tokens(body):
         if text == ";":
             yield found
@@ -87,11 +82,11 @@ def statements(body: str) -> Iterator[list[tuple[str, str]]]:
     yield found
 
 
-def _strings(conn: Connection, query: LiteralString) -> list[str]:
+def _strings(conn, query):
     return [str(row[0]) for row in conn.execute(query, {"schema": SCHEMA}).fetchall()]
 
 
-def _bodies(conn: Connection) -> list[tuple[str, str]]:
+def _bodies(conn):
     rows = conn.execute(
         "select proname, prosrc from pg_proc"
         " where pronamespace = %s::regnamespace order by proname",
@@ -100,8 +95,8 @@ def _bodies(conn: Connection) -> list[tuple[str, str]]:
     return [(str(name), str(body)) for name, body in rows]
 
 
-def overloads(conn: Connection) -> list[str]:
-    """One name, one function: a call never depends on how its literals are typed."""
+def overloads(conn):
+    """No function is overloaded, so the types of literals never change which one is called."""
     return _strings(
         conn,
         "select format('%%s has %%s versions', proname, count(*)) from pg_proc"
@@ -109,17 +104,17 @@ def overloads(conn: Connection) -> list[str]:
     )
 
 
-def unpinned_search_paths(conn: Connection) -> list[str]:
-    """Every function looks in the schema and, last, in pg_temp: nobody can slip in a table.
+def unpinned_search_paths(conn):
+    """Every function pins search_path, with pg_temp last, so callers cannot shadow its tables.
 
-    A function whose body is SQL was parsed when it was created, and looks nowhere.
+    A SQL-standard body is exempt, because its names are resolved when it is created.
     """
     rows = conn.execute(
         "select proname, (select substr(c, length('search_path=') + 1)"
         "   from unnest(proconfig) c where c like 'search_path=%%')"
         " from pg_proc where pronamespace = %s::regnamespace and prosqlbody is null"
-        " order by proname",
-        [SCHEMA],
+        " and (prosecdef or proname <> all (%s)) order by proname",
+        [SCHEMA, INLINED],
     ).fetchall()
     return [
         f"{name}: search_path is {path}"
@@ -128,7 +123,7 @@ def unpinned_search_paths(conn: Connection) -> list[str]:
     ]
 
 
-def open_to_public(conn: Connection) -> list[str]:
+def open_to_public(conn):
     """PUBLIC holds no privilege on the schema nor on anything in it."""
     return _strings(
         conn,
@@ -158,8 +153,8 @@ def open_to_public(conn: Connection) -> list[str]:
     )
 
 
-def public_functions_as_invoker(conn: Connection) -> list[str]:
-    """Public functions run as their owner: they are the only door to the tables."""
+def public_functions_as_invoker(conn):
+    """Public functions are SECURITY DEFINER, because callers have no privileges on the tables."""
     return _strings(
         conn,
         "select proname || ' is not security definer' from pg_proc"
@@ -168,8 +163,8 @@ def public_functions_as_invoker(conn: Connection) -> list[str]:
     )
 
 
-def without_comment(conn: Connection) -> list[str]:
-    """Public functions, tables, types, views and views' columns say what they are."""
+def without_comment(conn):
+    """Public functions, tables, types, views and view columns have a comment."""
     return _strings(
         conn,
         """
@@ -197,15 +192,15 @@ def without_comment(conn: Connection) -> list[str]:
     )
 
 
-def undocumented_errors(conn: Connection) -> list[str]:
-    """Every raise bears a literal SQLSTATE of the documented set, its message in lower case."""
+def undocumented_errors(conn):
+    """Every RAISE has a documented, literal SQLSTATE and a message that starts in lower case."""
     return [
         f"{name}: {problem}" for name, body in _bodies(conn) for problem in raise_problems(body)
     ]
 
 
-def raise_problems(body: str) -> Iterator[str]:
-    """What is wrong with the raise statements of a function body."""
+def raise_problems(body):
+    """Yield the violations among the RAISE statements of a function body."""
     for statement in statements(body):
         words = [text.lower() if kind == "word" else text for kind, text in statement]
         if "raise" not in words:
@@ -215,9 +210,9 @@ def raise_problems(body: str) -> Iterator[str]:
             continue
         shown = " ".join(["raise", *rest])[:70]
         code = _following(rest, "errcode", skip="=") or _following(rest, "sqlstate")
-        # A handler that adds to an error hands on the code it caught.
-        handed_on = "errcode = sqlstate" in " ".join(rest)
-        if not handed_on and (code is None or code.strip("'") not in SQLSTATES):
+        # A handler that adds context re-raises the SQLSTATE it caught.
+        reraised = "errcode = sqlstate" in " ".join(rest)
+        if not reraised and (code is None or code.strip("'") not in SQLSTATES):
             yield f"no documented SQLSTATE in: {shown}"
         message = _following(rest, "message", skip="=") or next(
             (text for text in rest[:2] if text.startswith("'") and text != code), None
@@ -228,15 +223,15 @@ def raise_problems(body: str) -> Iterator[str]:
             yield f"message begins with a capital in: {shown}"
 
 
-def _following(words: list[str], word: str, skip: str = "") -> str | None:
+def _following(words, word, skip=""):
     if word not in words:
         return None
     rest = [text for text in words[words.index(word) + 1 :] if text not in (skip, ":")]
     return rest[0] if rest and rest[0].startswith("'") else None
 
 
-def dynamic_sql(conn: Connection) -> list[str]:
-    """No statement is put together from text, but for a short list of functions."""
+def dynamic_sql(conn):
+    """Only the functions in DYNAMIC_SQL use EXECUTE."""
     return [
         f"{name} executes dynamic SQL"
         for name, body in _bodies(conn)
@@ -245,12 +240,12 @@ def dynamic_sql(conn: Connection) -> list[str]:
     ]
 
 
-def narrow_numbers(conn: Connection) -> list[str]:
+def narrow_numbers(conn):
     """Ids, tokens and counters are bigint, in tables, arguments and sequences."""
     return _strings(
         conn,
         r"""
-        with named (place, name, type) as (
+        with named (object, name, type) as (
           select relname, attname, atttypid
           from pg_attribute join pg_class on pg_class.oid = attrelid
           where relnamespace = %(schema)s::regnamespace and relkind in ('r', 'p', 'v', 'm', 'c')
@@ -261,7 +256,7 @@ def narrow_numbers(conn: Connection) -> list[str]:
             unnest(proargnames, coalesce(proallargtypes, proargtypes::oid[])) arg (name, type)
           where pronamespace = %(schema)s::regnamespace
         )
-        select format('%%s.%%s is %%s', place, name, type::regtype) from named
+        select format('%%s.%%s is %%s', object, name, type::regtype) from named
         where name ~ '^_?(id|.*_ids?|tokens?|seq|ordinal|count)$'
           and type in ('int2'::regtype, 'int4'::regtype, 'int2[]'::regtype, 'int4[]'::regtype)
         union all
@@ -273,20 +268,20 @@ def narrow_numbers(conn: Connection) -> list[str]:
     )
 
 
-def unwanted_types(conn: Connection) -> list[str]:
-    """Instants have a zone, text has no length, documents are jsonb."""
+def unwanted_types(conn):
+    """Columns use timestamptz, text and jsonb rather than their alternatives."""
     rows = conn.execute(
         "select relname, attname, typname from pg_attribute"
         " join pg_class on pg_class.oid = attrelid join pg_type t on t.oid = atttypid"
         " where relnamespace = %s::regnamespace and relkind in ('r', 'p', 'v', 'm') and attnum > 0"
         " and relname <> %s order by 1, 2",
-        [SCHEMA, LEDGER],
+        [SCHEMA, VERSION_TABLE],
     ).fetchall()
     return [f"{table}.{column} is {name}" for table, column, name in rows if name in UNWANTED_TYPES]
 
 
-def replaced_clock(conn: Connection) -> list[str]:
-    """The clock is the database's: a test's clock must never be installed."""
+def replaced_clock(conn):
+    """_now() returns the server's clock. A test clock must never be installed."""
     row = conn.execute(
         "select coalesce(pg_get_function_sqlbody(oid), prosrc) from pg_proc"
         " where proname = '_now' and pronamespace = %s::regnamespace",
@@ -296,25 +291,25 @@ def replaced_clock(conn: Connection) -> list[str]:
     return [] if body == "RETURN clock_timestamp()" else [f"_now() is: {body}"]
 
 
-def indexed_hot_columns(conn: Connection) -> list[str]:
-    """No index knows a column that a claim changes, neither as a key nor in its predicate."""
+def indexed_hot_columns(conn):
+    """No index refers to a column that a claim updates, even in its predicate."""
     rows = conn.execute(
         "select indexrelid::regclass::text, pg_get_indexdef(indexrelid) from pg_index"
         " join pg_class on pg_class.oid = indrelid where relnamespace = %s::regnamespace"
         " order by 1",
         [SCHEMA],
     ).fetchall()
-    found: list[str] = []
+    found = []
     for index, definition in rows:
-        # The words in front name the index and its table, not columns.
+        # The text before USING names the index and its table.
         columns = str(definition).partition(" USING ")[2]
         words = {text for kind, text in tokens(columns) if kind == "word"}
         found.extend(f"{index} contains {word}" for word in sorted(words & HOT_COLUMNS))
     return found
 
 
-def without_identity(conn: Connection) -> list[str]:
-    """Each table says what names its rows: else a publication of all tables refuses deletes."""
+def without_identity(conn):
+    """Every table has a replica identity, or deletes would fail once it is published."""
     return _strings(
         conn,
         """
@@ -327,8 +322,8 @@ def without_identity(conn: Connection) -> list[str]:
     )
 
 
-def unassigned_doors(conn: Connection) -> list[str]:
-    """The matrix of capabilities names every public function and view, and nothing else."""
+def capability_mismatches(conn):
+    """The capability matrix lists every public function and view, and nothing else."""
     return _strings(
         conn,
         """
@@ -350,14 +345,14 @@ def unassigned_doors(conn: Connection) -> list[str]:
         select format('%%s: unknown capability %%s', name, capability) from matrix
         where capability not in ('producer', 'worker', 'observer', 'admin', 'owner')
         union all
-        select format('%%s: the owner''s and somebody else''s', name) from matrix
+        select format('%%s: owner-only but also in a capability', name) from matrix
         group by name having bool_or(capability = 'owner') and count(*) > 1
         order by 1
         """,
     )
 
 
-RULES: tuple[Rule, ...] = (
+RULES = (
     overloads,
     unpinned_search_paths,
     open_to_public,
@@ -370,5 +365,5 @@ RULES: tuple[Rule, ...] = (
     replaced_clock,
     indexed_hot_columns,
     without_identity,
-    unassigned_doors,
+    capability_mismatches,
 )

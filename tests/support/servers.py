@@ -31,8 +31,14 @@ DEBIAN = Path("/usr/lib/postgresql")
 
 BYTES_PER_SERVER = 2**30
 
-# The tests kill processes, not machines, so nothing has to reach the disk.
-SETTINGS = {"fsync": "off", "full_page_writes": "off", "max_connections": "200"}
+SETTINGS = {
+    # The tests kill processes, not machines, so nothing has to reach the disk.
+    "fsync": "off",
+    "full_page_writes": "off",
+    "max_connections": "200",
+    # Without statistics, the tests' own queries on the views look costly enough to be compiled.
+    "jit": "off",
+}
 
 Connection = psycopg.Connection[tuple[object, ...]]
 

@@ -1,39 +1,34 @@
-"""Spans in tests: what has been told, and how it hangs together."""
+"""Records OpenTelemetry spans and reads their ids, links and attributes."""
 
-from __future__ import annotations
-
-from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
 
-import pytest
-from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
+from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from pgq_sql import Job, tracing
+from pgq_sql import tracing
 
 
 class Spans:
-    """What has been told so far."""
+    """The spans that have finished so far."""
 
-    def __init__(self, exporter: InMemorySpanExporter) -> None:
+    def __init__(self, exporter):
         self.exporter = exporter
 
-    def all(self) -> list[ReadableSpan]:
+    def all(self):
         return list(self.exporter.get_finished_spans())
 
-    def one(self, name: str) -> ReadableSpan:
+    def one(self, name):
         (span,) = self.named(name)
         return span
 
-    def named(self, name: str) -> list[ReadableSpan]:
+    def named(self, name):
         return [span for span in self.all() if span.name == name]
 
 
 @contextmanager
-def recording(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spans]:
-    """Let all spans be kept here; a process can set its provider only once."""
+def recording(monkeypatch):
+    """Record spans by replacing the tracer, because the global provider can be set only once."""
     exporter = InMemorySpanExporter()
     provider = TracerProvider(shutdown_on_exit=False)
     provider.add_span_processor(SimpleSpanProcessor(exporter))
@@ -42,24 +37,24 @@ def recording(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spans]:
     provider.shutdown()
 
 
-def ids(span: ReadableSpan) -> tuple[int, int]:
+def ids(span):
     return key(span.context)
 
 
-def key(found: Any) -> tuple[int, int]:
+def key(found):
     return found.trace_id, found.span_id
 
 
-def links(span: ReadableSpan) -> list[tuple[int, int]]:
+def links(span):
     return [key(link.context) for link in span.links]
 
 
-def attributes(span: ReadableSpan) -> dict[str, Any]:
+def attributes(span):
     return dict(span.attributes or {})
 
 
-def carried(job: Job) -> tuple[int, int]:
-    """The span whose context a job carries."""
+def carried(job):
+    """Return the trace id and span id in a job's traceparent header."""
     assert job.headers is not None
     _, trace_id, span_id, _ = job.headers["traceparent"].split("-")
     return int(trace_id, 16), int(span_id, 16)

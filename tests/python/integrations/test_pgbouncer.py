@@ -1,44 +1,40 @@
-"""Through a pooler in transaction mode: the client's own tests pass, and a worker polls."""
-
-from __future__ import annotations
+"""Tests of the client and the workers behind PgBouncer."""
 
 import asyncio
 import logging
 import os
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
 from datetime import timedelta
 from pathlib import Path
-from typing import Any
 
 import psycopg
 import psycopg_pool
 import pytest
 
-from pgq_sql import AsyncClient, AsyncRunningJob, AsyncWorker, Client, Report, Worker
+from pgq_sql import AsyncClient, AsyncWorker, Client, Report, Worker
 from pgq_sql.worker import _listener
 from support.fixtures import dbname_of
 from support.pgbouncer import PROGRAM, SESSIONS_OWN, Pgbouncer
-from support.servers import ROOT, Connection, Server, wait_until
+from support.servers import ROOT, wait_until
 from support.workers import PATIENCE, Record, listening, messages, running
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 
 HERE = Path(__file__).parents[1]
 NEVER = 1000.0
-DEAF = (
+POLLING_WARNING = (
     "cannot listen, so only polling: NotSupportedError: notifications do not come through:"
     " is this a pooler? see listener_dsn"
 )
 
 
 @pytest.fixture
-def bouncer(server: Server) -> Iterator[Callable[..., Pgbouncer]]:
-    """Starts a pgbouncer, with few sessions so that clients meet on them."""
-    started: list[Pgbouncer] = []
+def bouncer(server):
+    """Starts PgBouncer with a small pool, so that clients share server sessions."""
+    started = []
 
-    def start(mode: str = "transaction", size: int = 2) -> Pgbouncer:
+    def start(mode="transaction", size=2):
         started.append(Pgbouncer(server, mode, size))
         return started[-1]
 
@@ -48,16 +44,17 @@ def bouncer(server: Server) -> Iterator[Callable[..., Pgbouncer]]:
 
 
 @pytest.fixture
-def queue(conn: Connection) -> None:
+def queue(conn):
     conn.execute("select pgq_sql.create_queue('q')")
 
 
 @pytest.fixture
-def soon_deaf(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_probe(monkeypatch):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.2)
 
 
-def test_the_tests_of_the_client(server: Server) -> None:
+@pytest.mark.slow
+def test_client_suite_through_pgbouncer(server):
     files = [f"client/{path.name}" for path in HERE.rglob("test_client*.py")]
     command = [
         sys.executable,
@@ -86,30 +83,26 @@ def test_the_tests_of_the_client(server: Server) -> None:
 
 
 class TestPreparedStatements:
-    def test_prepared_where_the_session_is_ours(self, database: str) -> None:
-        with Client(database)._connect() as mine:
-            assert mine.prepare_threshold == 5
+    def test_prepared_on_a_direct_connection(self, database):
+        with Client(database)._connect() as own:
+            assert own.prepare_threshold == 5
 
-    def test_not_prepared_behind_a_pooler(
-        self, database: str, bouncer: Callable[..., Pgbouncer]
-    ) -> None:
+    def test_not_prepared_behind_a_pooler(self, database, bouncer):
         dsn = bouncer().dsn(dbname_of(database))
-        with Client(dsn)._connect() as mine:
-            assert mine.prepare_threshold is None
+        with Client(dsn)._connect() as own:
+            assert own.prepare_threshold is None
 
-        async def act() -> None:
-            async with await AsyncClient(dsn)._connect() as mine:
-                assert mine.prepare_threshold is None
+        async def act():
+            async with await AsyncClient(dsn)._connect() as own:
+                assert own.prepare_threshold is None
 
         asyncio.run(act())
 
     @pytest.mark.usefixtures("queue")
-    def test_clients_that_meet_on_one_session(
-        self, database: str, bouncer: Callable[..., Pgbouncer], conn: Connection
-    ) -> None:
+    def test_clients_that_share_a_session(self, database, bouncer, conn):
         dsn = bouncer(size=1).dsn(dbname_of(database))
         with Client(dsn) as one, Client(dsn) as other:
-            # Both would prepare under the same names, in another order.
+            # Both clients would prepare different statements under the same names.
             for count in range(20):
                 one.enqueue("q", count)
                 (job,) = other.claim("q", "w")
@@ -119,21 +112,21 @@ class TestPreparedStatements:
         assert rows == []
 
 
-@pytest.mark.usefixtures("queue", "soon_deaf")
+@pytest.mark.usefixtures("queue", "short_probe")
 class TestWorkerPolls:
     def test_threads(
         self,
-        database: str,
-        bouncer: Callable[..., Pgbouncer],
-        conn: Connection,
-        monkeypatch: pytest.MonkeyPatch,
-        caplog: pytest.LogCaptureFixture,
-    ) -> None:
+        database,
+        bouncer,
+        conn,
+        monkeypatch,
+        caplog,
+    ):
         monkeypatch.setattr(_listener, "TRY_AGAIN_AFTER", 0.05)
-        tries: list[int] = []
-        effects: list[object] = []
+        attempts = []
+        effects = []
 
-        def handle(job: Any) -> None:
+        def handle(job):
             with job.transaction():
                 effects.append(job.payload)
 
@@ -143,41 +136,41 @@ class TestWorkerPolls:
             )
             connect = worker._connect_listener
 
-            def connect_listener() -> Connection:
-                tries.append(len(listening(conn)))
+            def connect_listener():
+                attempts.append(len(listening(conn)))
                 return connect()
 
             monkeypatch.setattr(worker, "_connect_listener", connect_listener)
-            # First, because producers hold locks of that kind too, for a moment.
+            # Enqueue first, because a producer briefly holds the lock that listening() finds.
             client.enqueue_many("q", list(range(50)))
             with running(worker):
                 wait_until(lambda: worker.report.acked >= 50, PATIENCE)
-                # Tried again and again, told once; no lock is left on the pooler's session.
-                wait_until(lambda: len(tries) > 3, PATIENCE)
+                # The listener retries, warns once, and leaves no lock on the pooled session.
+                wait_until(lambda: len(attempts) > 3, PATIENCE)
             with client._connect() as pooled:
                 left = pooled.execute("select pg_listening_channels()").fetchall()
-        assert set(tries) == {0}
+        assert set(attempts) == {0}
         assert left == []
-        assert sorted(effects) == list(range(50))  # type: ignore[type-var]
-        assert messages(caplog.records, logging.WARNING) == [DEAF]
+        assert sorted(effects) == list(range(50))
+        assert messages(caplog.records, logging.WARNING) == [POLLING_WARNING]
 
     @pytest.mark.parametrize("pooled", [False, True])
     def test_tasks(
         self,
-        database: str,
-        bouncer: Callable[..., Pgbouncer],
-        conn: Connection,
-        caplog: pytest.LogCaptureFixture,
-        pooled: bool,
-    ) -> None:
+        database,
+        bouncer,
+        conn,
+        caplog,
+        pooled,
+    ):
         dsn = bouncer().dsn(dbname_of(database))
-        effects: list[object] = []
+        effects = []
 
-        async def handle(job: AsyncRunningJob) -> None:
+        async def handle(job):
             async with job.transaction():
                 effects.append(job.payload)
 
-        async def work(client: AsyncClient) -> Report:
+        async def work(client):
             await client.enqueue_many("q", list(range(50)))
             worker = AsyncWorker(
                 client, {"q": handle}, concurrency=3, poll_interval=timedelta(seconds=0.05)
@@ -188,27 +181,25 @@ class TestWorkerPolls:
             worker.stop()
             return await task
 
-        async def act() -> Report:
+        async def act():
             if not pooled:
                 async with AsyncClient(dsn) as client:
                     return await work(client)
-            # What is prepared on a pool's connections is for the pool's maker to say.
+            # The client does not change the settings of a pool that the caller supplies.
             kwargs = {"prepare_threshold": None}
             async with psycopg_pool.AsyncConnectionPool(dsn, kwargs=kwargs, open=False) as pool:
                 return await work(AsyncClient(pool))
 
         report = asyncio.run(asyncio.wait_for(act(), 3 * PATIENCE))
         assert report == Report(claimed=50, acked=50)
-        assert sorted(effects) == list(range(50))  # type: ignore[type-var]
-        assert messages(caplog.records, logging.WARNING) == [DEAF]
+        assert sorted(effects) == list(range(50))
+        assert messages(caplog.records, logging.WARNING) == [POLLING_WARNING]
         assert listening(conn) == []
 
 
 @pytest.mark.usefixtures("queue")
 class TestWorkerListens:
-    def test_past_the_pooler(
-        self, database: str, bouncer: Callable[..., Pgbouncer], conn: Connection
-    ) -> None:
+    def test_listener_dsn_bypasses_the_pooler(self, database, bouncer, conn):
         record = Record()
         with Client(bouncer().dsn(dbname_of(database))) as client:
             worker = Worker(
@@ -222,11 +213,11 @@ class TestWorkerListens:
 
     def test_through_a_pooler_in_session_mode(
         self,
-        database: str,
-        bouncer: Callable[..., Pgbouncer],
-        conn: Connection,
-        caplog: pytest.LogCaptureFixture,
-    ) -> None:
+        database,
+        bouncer,
+        conn,
+        caplog,
+    ):
         record = Record()
         with Client(bouncer("session", 10).dsn(dbname_of(database))) as client:
             worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))
@@ -237,16 +228,16 @@ class TestWorkerListens:
             wait_until(lambda: not listening(conn), PATIENCE)
         assert messages(caplog.records, logging.WARNING) == []
 
-    @pytest.mark.usefixtures("soon_deaf")
-    def test_a_pooler_that_pauses_is_waited_for(
+    @pytest.mark.usefixtures("short_probe")
+    def test_waits_for_a_paused_pooler(
         self,
-        database: str,
-        bouncer: Callable[..., Pgbouncer],
-        conn: Connection,
-        caplog: pytest.LogCaptureFixture,
-    ) -> None:
-        def waits_for_the_client() -> bool:
-            # Longer than a notification may take.
+        database,
+        bouncer,
+        conn,
+        caplog,
+    ):
+        def waits_for_the_client():
+            # The listener has been idle for longer than the probe's timeout.
             row = conn.execute(
                 "select from pg_stat_activity where datname = current_database()"
                 " and state = 'idle' and query = 'listen \"pgq_sql.trial\"'"
@@ -270,16 +261,16 @@ class TestWorkerListens:
                 wait_until(lambda: listening(conn), PATIENCE)
                 client.enqueue("q")
                 record.wait(1)
-        assert DEAF not in messages(caplog.records, logging.WARNING)
+        assert POLLING_WARNING not in messages(caplog.records, logging.WARNING)
 
 
-def test_no_parameter_of_ours_is_refused(database: str, bouncer: Callable[..., Pgbouncer]) -> None:
-    """All that we set is libpq's own; what the user adds may be refused."""
+def test_startup_parameters(database, bouncer):
+    """PgBouncer accepts the client's parameters, but may reject those that the user adds."""
     dsn = bouncer().dsn(dbname_of(database))
     with (
         Client(f"{dsn}&options=-csearch_path%3Dpublic") as client,
         pytest.raises(psycopg.OperationalError, match="unsupported startup parameter"),
     ):
         client.check()
-    with Client(f"{dsn}&application_name=mine") as client:
+    with Client(f"{dsn}&application_name=own") as client:
         client.create_queue("q", visibility_timeout=timedelta(seconds=1))

@@ -1,6 +1,4 @@
-"""The applications in docs/howto/web-apps.md do what the guide says, from its own text."""
-
-from __future__ import annotations
+"""Extracts the applications from docs/howto/web-apps.md and runs them."""
 
 import asyncio
 import importlib
@@ -10,19 +8,15 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from pathlib import Path
-from types import ModuleType
-from typing import Any
+from contextlib import asynccontextmanager
 
 import pytest
 from psycopg import sql
 from starlette.testclient import TestClient
 
-from pgq_sql import AsyncRunningJob, VersionMismatch
+from pgq_sql import VersionMismatch
 from support.resources import PATIENCE, files, threads
-from support.servers import ROOT, Connection, Server, wait_until
+from support.servers import ROOT, wait_until
 from support.workers import kill
 
 GUIDE = ROOT / "docs" / "howto" / "web-apps.md"
@@ -33,17 +27,17 @@ create table orders (
 )"""
 
 
-def write(folder: Path, beginning: str) -> None:
-    """Write the guide's files whose names begin so, as packages."""
+def write(folder, prefix):
+    """Write the guide's files whose names start with `prefix`."""
     for name, source in BLOCK.findall(GUIDE.read_text()):
-        if name.startswith(beginning):
+        if name.startswith(prefix):
             path = folder / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(source)
 
 
 @pytest.fixture
-def shop(conn: Connection) -> Connection:
+def shop(conn):
     """A connection to a database with the application's table and queue."""
     conn.execute(TABLE)
     conn.execute("select pgq_sql.create_queue('emails')")
@@ -51,7 +45,7 @@ def shop(conn: Connection) -> Connection:
 
 
 @pytest.fixture
-def app(database: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ModuleType]:
+def app(database, tmp_path, monkeypatch):
     """The module of the Starlette application."""
     write(tmp_path, "app.py")
     monkeypatch.syspath_prepend(tmp_path)
@@ -61,47 +55,47 @@ def app(database: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Itera
 
 
 class Tasks:
-    """Looks, after the application's lifespan, which tasks it has left."""
+    """Wraps a lifespan and records the tasks that it leaves running."""
 
-    def __init__(self, lifespan: Callable[[Any], AbstractAsyncContextManager[Any]]) -> None:
+    def __init__(self, lifespan):
         self._lifespan = lifespan
-        self.left: set[str] | None = None
+        self.left = None
 
     @asynccontextmanager
-    async def __call__(self, app: object) -> AsyncIterator[Any]:
+    async def __call__(self, app):
         before = asyncio.all_tasks()
         async with self._lifespan(app) as state:
             yield state
-        # The test client has tasks too, which come and go.
+        # The test client starts tasks of its own.
         left = {task.get_name() for task in asyncio.all_tasks() - before}
         self.left = {name for name in left if not name.startswith("anyio.")}
 
 
-def mailed(conn: Connection) -> list[object]:
+def mailed(conn):
     rows = conn.execute("select id from orders where mailed order by id").fetchall()
     return [number for (number,) in rows]
 
 
-def count(conn: Connection, table: str) -> object:
+def count(conn, table):
     row = conn.execute(f"select count(*) from {table}".encode()).fetchone()
     assert row is not None
     return row[0]
 
 
 class TestStarlette:
-    def test_every_block_names_its_file(self) -> None:
+    def test_every_block_names_its_file(self):
         text = GUIDE.read_text()
         assert len(BLOCK.findall(text)) == text.count("```python\n")
 
-    def test_a_request_and_its_job(
-        self, app: ModuleType, shop: Connection, caplog: pytest.LogCaptureFixture
-    ) -> None:
+    def test_a_request_and_its_job(self, app, shop, caplog):
         before = files()
         tasks = app.app.router.lifespan_context = Tasks(app.app.router.lifespan_context)
         with TestClient(app.app) as browser:
             assert browser.get("/healthz").json() == {"schema": "0002"}
-            answers = [browser.post("/orders", json={"total": n}) for n in range(5)]
-            assert [answer.json() for answer in answers] == [{"order": n + 1} for n in range(5)]
+            responses = [browser.post("/orders", json={"total": n}) for n in range(5)]
+            assert [response.json() for response in responses] == [
+                {"order": n + 1} for n in range(5)
+            ]
             wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], PATIENCE)
         assert tasks.left == set()
         assert threads() == []
@@ -109,65 +103,57 @@ class TestStarlette:
         assert [one for one in caplog.records if one.levelno >= logging.WARNING] == []
         assert count(shop, "pgq_sql.jobs") == 0
 
-    def test_a_request_that_fails_enqueues_nothing(
-        self, app: ModuleType, shop: Connection, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_a_request_that_fails_enqueues_nothing(self, app, shop, monkeypatch):
         monkeypatch.setattr(app, "JSONResponse", None)  # not reached: after the commit
         with TestClient(app.app, raise_server_exceptions=False) as browser:
             assert browser.post("/orders", json={"total": None}).status_code == 500
         assert count(shop, "orders") == 0
         assert count(shop, "pgq_sql.jobs") == 0
 
-    def test_shutdown_waits_for_what_runs(
-        self, app: ModuleType, shop: Connection, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        begun, stopping = threading.Event(), threading.Event()
+    def test_shutdown_waits_for_running_jobs(self, app, shop, monkeypatch):
+        started, stopping = threading.Event(), threading.Event()
         send, stop = app.send, app.AsyncWorker.stop
 
-        async def slow(job: AsyncRunningJob) -> None:
-            begun.set()
+        async def slow(job):
+            started.set()
             await asyncio.to_thread(stopping.wait, PATIENCE)
             await send(job)
 
-        def told(worker: Any, **options: bool) -> None:
+        def stop_and_signal(worker, **options):
             stop(worker, **options)
             stopping.set()
 
         monkeypatch.setattr(app, "send", slow)
-        monkeypatch.setattr(app.AsyncWorker, "stop", told)
+        monkeypatch.setattr(app.AsyncWorker, "stop", stop_and_signal)
         with TestClient(app.app) as browser:
             browser.post("/orders", json={"total": 1})
-            assert begun.wait(PATIENCE)
+            assert started.wait(PATIENCE)
             assert mailed(shop) == []
         assert mailed(shop) == [1]
 
-    def test_the_database_goes_away(
-        self, app: ModuleType, shop: Connection, server: Server
-    ) -> None:
+    def test_database_outage(self, app, shop, server):
         name = sql.Identifier(shop.info.dbname)
         allow = sql.SQL("alter database {} with allow_connections {}")
         with server.admin() as admin, TestClient(app.app) as browser:
             assert browser.get("/healthz").status_code == 200
-            # Nobody may connect, and who is connected is thrown out.
+            # Reject new connections and terminate the existing ones.
             admin.execute(allow.format(name, False))
             kill(shop)
             wait_until(lambda: browser.get("/healthz").status_code == 503, PATIENCE)
             assert browser.get("/healthz").json() == {"error": "OperationalError"}
             admin.execute(allow.format(name, True))
             wait_until(lambda: browser.get("/healthz").status_code == 200, PATIENCE)
-            # The engine has no connection yet, so the request is not hit.
+            # SQLAlchemy has not connected yet, so its pool holds no broken connection.
             browser.post("/orders", json={"total": 1})
             wait_until(lambda: mailed(shop) == [1], PATIENCE)
 
-    def test_a_missing_schema_is_told(
-        self, empty_database: str, app: ModuleType, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
+    def test_missing_schema_is_reported(self, empty_database, app, monkeypatch):
         monkeypatch.setattr(app, "DSN", empty_database)
         with pytest.raises(VersionMismatch), TestClient(app.app) as browser:  # noqa: PT012
             wait_until(lambda: browser.get("/healthz").status_code == 503, PATIENCE)
             wait_until(lambda: "ended" in browser.get("/healthz").json()["error"], PATIENCE)
 
-    def test_a_queue_that_is_made_later(self, app: ModuleType, conn: Connection) -> None:
+    def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
         with TestClient(app.app, raise_server_exceptions=False) as browser:
             assert browser.post("/orders", json={"total": 1}).status_code == 500
@@ -202,7 +188,7 @@ for _ in range(3):
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_django(database: str, shop: Connection, tmp_path: Path, number: signal.Signals) -> None:
+def test_django(database, shop, tmp_path, number):
     pytest.importorskip("django")
     write(tmp_path, "shop/")
     (tmp_path / "settings.py").write_text(SETTINGS)

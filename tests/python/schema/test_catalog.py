@@ -1,8 +1,4 @@
-"""The installed schema keeps the rules of rules.py, and each rule catches its violation."""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, LiteralString
+"""The installed schema satisfies the rules of schema_lint, and each rule detects a violation."""
 
 import psycopg
 import pytest
@@ -11,7 +7,7 @@ from psycopg import sql
 from support.schema_lint import (
     RULES,
     SCHEMA,
-    Rule,
+    capability_mismatches,
     dynamic_sql,
     indexed_hot_columns,
     narrow_numbers,
@@ -20,7 +16,6 @@ from support.schema_lint import (
     public_functions_as_invoker,
     raise_problems,
     replaced_clock,
-    unassigned_doors,
     undocumented_errors,
     unpinned_search_paths,
     unwanted_types,
@@ -28,76 +23,81 @@ from support.schema_lint import (
     without_identity,
 )
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+PREPARE = "set search_path = pgq_sql, pg_temp"
 
-    from support.fixtures import AsRole
-    from support.servers import Connection, Server
+# A public function that violates several rules.
+BAD_FUNCTION = "create function sample(a int) returns void language plpgsql as $$ begin end $$"
 
-PREPARE: LiteralString = "set search_path = pgq_sql, pg_temp"
-
-# A public function that breaks several rules at once; the planted cases vary it.
-LOOSE: LiteralString = (
-    "create function planted(a int) returns void language plpgsql as $$ begin end $$"
-)
-
-PLANTED: list[tuple[Rule, LiteralString, str]] = [
-    (overloads, f"{LOOSE}; create function planted(a text) returns int return 1", "planted has 2"),
-    (unpinned_search_paths, LOOSE, "planted: search_path is None"),
+VIOLATIONS = [
+    (
+        overloads,
+        f"{BAD_FUNCTION}; create function sample(a text) returns int return 1",
+        "sample has 2",
+    ),
+    (unpinned_search_paths, BAD_FUNCTION, "sample: search_path is None"),
     (
         unpinned_search_paths,
-        f"{LOOSE}; alter function planted set search_path = pg_temp, pgq_sql",
-        "planted: search_path is pg_temp, pgq_sql",
+        f"{BAD_FUNCTION}; alter function sample set search_path = pg_temp, pgq_sql",
+        "sample: search_path is pg_temp, pgq_sql",
     ),
     (
         unpinned_search_paths,
-        f"{LOOSE}; alter function planted set search_path = pgq_sql",
-        "planted",
+        f"{BAD_FUNCTION}; alter function sample set search_path = pgq_sql",
+        "sample",
     ),
-    (open_to_public, LOOSE, "function planted: EXECUTE"),
+    (
+        unpinned_search_paths,
+        "alter function _watermark security definer",
+        "_watermark: search_path is None",
+    ),
+    (open_to_public, BAD_FUNCTION, "function sample: EXECUTE"),
     (open_to_public, "grant usage on schema pgq_sql to public", "schema pgq_sql: USAGE"),
     (open_to_public, "grant select on jobs to public", "relation jobs: SELECT"),
     (open_to_public, "grant select (id) on job to public", "column job.id: SELECT"),
     (open_to_public, "create sequence s; grant usage on s to public", "relation s: USAGE"),
     (open_to_public, "create domain d as text", "type d: USAGE"),
-    (public_functions_as_invoker, LOOSE, "planted is not security definer"),
-    (without_comment, LOOSE, "function planted"),
-    (without_comment, "create table planted (id bigint)", "relation planted"),
-    (without_comment, "create view planted as select 1 as one", "column planted.one"),
+    (public_functions_as_invoker, BAD_FUNCTION, "sample is not security definer"),
+    (without_comment, BAD_FUNCTION, "function sample"),
+    (without_comment, "create table sample (id bigint)", "relation sample"),
+    (without_comment, "create view sample as select 1 as one", "column sample.one"),
     (
         undocumented_errors,
-        "create function planted() returns void language plpgsql as"
+        "create function sample() returns void language plpgsql as"
         " $$ begin raise exception 'no code'; end $$",
-        "planted: no documented SQLSTATE",
+        "sample: no documented SQLSTATE",
     ),
     (
         dynamic_sql,
-        "create function planted(a text) returns void language plpgsql as"
+        "create function sample(a text) returns void language plpgsql as"
         " $$ begin execute a; end $$",
-        "planted executes dynamic SQL",
+        "sample executes dynamic SQL",
     ),
-    (without_identity, "create table planted (id bigint)", "planted"),
-    (narrow_numbers, "create function planted(job_id int) returns int return 1", "planted.job_id"),
-    (narrow_numbers, "create function planted(out seq int) return 1", "planted.seq is integer"),
-    (narrow_numbers, "create table planted (parent_id int)", "planted.parent_id is integer"),
-    (narrow_numbers, "create table planted (a serial)", "sequence planted_a_seq is integer"),
-    (unwanted_types, "create table planted (at timestamp)", "planted.at is timestamp"),
-    (unwanted_types, "create table planted (name varchar(20))", "planted.name is varchar"),
+    (without_identity, "create table sample (id bigint)", "sample"),
+    (narrow_numbers, "create function sample(job_id int) returns int return 1", "sample.job_id"),
+    (narrow_numbers, "create function sample(out seq int) return 1", "sample.seq is integer"),
+    (narrow_numbers, "create table sample (parent_id int)", "sample.parent_id is integer"),
+    (narrow_numbers, "create table sample (a serial)", "sequence sample_a_seq is integer"),
+    (unwanted_types, "create table sample (at timestamp)", "sample.at is timestamp"),
+    (unwanted_types, "create table sample (name varchar(20))", "sample.name is varchar"),
     (
         replaced_clock,
         "create or replace function _now() returns timestamptz language sql"
         " as $$ select current_setting('test.now')::timestamptz $$",
         "_now() is:  select current_setting",
     ),
-    (indexed_hot_columns, "create index planted on job (id, lease_until)", "contains lease_until"),
-    (indexed_hot_columns, "create index planted on job (id) include (token)", "contains token"),
-    (indexed_hot_columns, "create index planted on job (id) where worker is null", "worker"),
-    (indexed_hot_columns, "create index planted on job ((attempt + 1))", "contains attempt"),
-    (unassigned_doors, LOOSE, "function planted is in no capability"),
-    (unassigned_doors, "create view planted as select 1", "view planted is in no capability"),
-    (unassigned_doors, "drop function sweep", "function sweep is in the matrix and does not exist"),
+    (indexed_hot_columns, "create index sample on job (id, lease_until)", "contains lease_until"),
+    (indexed_hot_columns, "create index sample on job (id) include (token)", "contains token"),
+    (indexed_hot_columns, "create index sample on job (id) where worker is null", "worker"),
+    (indexed_hot_columns, "create index sample on job ((attempt + 1))", "contains attempt"),
+    (capability_mismatches, BAD_FUNCTION, "function sample is in no capability"),
+    (capability_mismatches, "create view sample as select 1", "view sample is in no capability"),
     (
-        unassigned_doors,
+        capability_mismatches,
+        "drop function sweep",
+        "function sweep is in the matrix and does not exist",
+    ),
+    (
+        capability_mismatches,
         "create or replace function _capabilities()"
         " returns table (name text, kind text, capability text) language sql"
         " as $$ values ('claim', 'function', 'anyone'), ('ack', 'function', 'owner'),"
@@ -108,8 +108,8 @@ PLANTED: list[tuple[Rule, LiteralString, str]] = [
 
 
 @pytest.fixture(scope="module")
-def installed(server: Server, template: str) -> Iterator[Connection]:
-    """One database for all rules: they only read, and what is planted is rolled back."""
+def installed(server, template):
+    """One database for the module. Rules only read, and violations are rolled back."""
     with (
         server.database(template) as name,
         psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn,
@@ -118,24 +118,26 @@ def installed(server: Server, template: str) -> Iterator[Connection]:
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
-def test_rule_holds(rule: Rule, installed: Connection) -> None:
+def test_rule_holds(rule, installed):
     found = rule(installed)
     assert not found, "\n".join([str(rule.__doc__), *found])
 
 
 @pytest.mark.parametrize(
-    ("rule", "plant", "told"), PLANTED, ids=[f"{p[0].__name__}-{n}" for n, p in enumerate(PLANTED)]
+    ("rule", "violation", "expected"),
+    VIOLATIONS,
+    ids=[f"{p[0].__name__}-{n}" for n, p in enumerate(VIOLATIONS)],
 )
-def test_rule_catches(rule: Rule, plant: LiteralString, told: str, installed: Connection) -> None:
+def test_rule_catches(rule, violation, expected, installed):
     before = rule(installed)
     with installed.transaction(force_rollback=True):
-        installed.execute(f"{PREPARE}; {plant}")
+        installed.execute(f"{PREPARE}; {violation}")
         found = [line for line in rule(installed) if line not in before]
-    assert any(told in line for line in found), found
+    assert any(expected in line for line in found), found
 
 
-def test_every_rule_has_a_planted_violation() -> None:
-    assert {rule for rule, _, _ in PLANTED} == set(RULES)
+def test_every_rule_has_a_violation():
+    assert {rule for rule, _, _ in VIOLATIONS} == set(RULES)
 
 
 @pytest.mark.parametrize(
@@ -147,16 +149,16 @@ def test_every_rule_has_a_planted_violation() -> None:
         "begin raise notice 'Anything'; end",
         "begin raise exception '%', sqlerrm using errcode = sqlstate, detail = item; end",
         "begin perform 1; exception when others then raise; end",
-        "-- raise exception 'only spoken of'\nbegin end",
+        "-- raise exception 'in a comment'\nbegin end",
         "begin perform 'raise exception'; end",
     ],
 )
-def test_good_raise(body: str) -> None:
+def test_good_raise(body):
     assert list(raise_problems(body)) == []
 
 
 @pytest.mark.parametrize(
-    ("body", "told"),
+    ("body", "expected"),
     [
         ("begin raise exception 'no code'; end", "no documented SQLSTATE"),
         ("begin raise exception 'x' using errcode = 'P0001'; end", "no documented SQLSTATE"),
@@ -168,24 +170,24 @@ def test_good_raise(body: str) -> None:
         ("begin if true then raise exception 'x'; end if; end", "no documented SQLSTATE"),
     ],
 )
-def test_bad_raise(body: str, told: str) -> None:
+def test_bad_raise(body, expected):
     problems = list(raise_problems(body))
     assert len(problems) == 1
-    assert problems[0].startswith(told) or told in problems[0]
+    assert expected in problems[0]
 
 
-def test_a_stranger_can_do_nothing(as_role: AsRole, conn: Connection) -> None:
-    stranger = as_role()
+def test_role_without_capabilities_has_no_access(as_role, conn):
+    unprivileged = as_role()
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        stranger.execute("select pgq_sql.sweep()")
+        unprivileged.execute("select pgq_sql.sweep()")
 
-    # Even one who may look into the schema reaches nothing in it.
+    # USAGE on the schema gives no access to its objects.
     conn.execute(
         sql.SQL("grant usage on schema {} to {}").format(
-            sql.Identifier(SCHEMA), sql.Identifier(stranger.info.user)
+            sql.Identifier(SCHEMA), sql.Identifier(unprivileged.info.user)
         )
     )
-    reachable = stranger.execute(
+    reachable = unprivileged.execute(
         """
         select 'function ' || proname from pg_proc
         where pronamespace = %(schema)s::regnamespace and has_function_privilege(oid, 'execute')
@@ -204,15 +206,13 @@ def test_a_stranger_can_do_nothing(as_role: AsRole, conn: Connection) -> None:
     ).fetchall()
     assert reachable == []
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        stranger.execute("select pgq_sql.sweep()")
+        unprivileged.execute("select pgq_sql.sweep()")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        stranger.execute("select * from pgq_sql.jobs")
+        unprivileged.execute("select * from pgq_sql.jobs")
 
 
 @pytest.mark.parametrize("capability", ["producer", "worker", "observer", "admin"])
-def test_a_capability_opens_its_doors_and_no_other(
-    capability: str, as_role: AsRole, conn: Connection
-) -> None:
+def test_capability_grants_exactly_its_objects(capability, as_role, conn):
     granted = conn.execute(
         "select kind, name from pgq_sql._capabilities() c where c.capability = %s order by 1, 2",
         [capability],

@@ -1,15 +1,10 @@
-"""Any course of calls with one dedup key, against a model that says in few words who has it."""
-
-from __future__ import annotations
+"""Compares generated sequences of calls on one dedup key with a reference model."""
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-
-if TYPE_CHECKING:
-    from support.servers import Connection
 
 Mode = Literal["ignore", "replace", "debounce"]
 
@@ -30,15 +25,11 @@ select job_id, extract(epoch from until - '2030-01-01 12:00:00+00')::int from pg
 
 @dataclass(frozen=True)
 class Call:
-    """An enqueue; `stays` and `most` are dedup_for and dedup_max_wait."""
+    """The dedup arguments of an enqueue."""
 
     mode: Mode
-    stays: int | None
-    most: int | None = None
-
-
-Step = Call | int | Literal["claim", "ack", "retry", "cancel"]
-"""An integer lets so many seconds pass."""
+    dedup_for: int | None
+    max_wait: int | None = None
 
 
 @dataclass
@@ -46,36 +37,36 @@ class Job:
     payload: int
     run_at: int
     first: int
-    """When it was enqueued, or the first call that is waiting for it."""
+    """The time from which dedup_max_wait is counted."""
     running: bool = False
     failed: bool = False
 
 
 @dataclass
 class Model:
-    """Who has the key, and what waits."""
+    """The live jobs and the holder of the key."""
 
     clock: int = 0
-    made: int = 0
+    last_id: int = 0
     calls: int = 0
     jobs: dict[int, Job] = field(default_factory=dict)
     holder: int | None = None
     until: int | None = None
 
     @property
-    def held(self) -> bool:
+    def held(self):
         if self.holder is None:
             return False
         return self.holder in self.jobs if self.until is None else self.until > self.clock
 
-    def enqueue(self, call: Call) -> tuple[int, str]:
+    def enqueue(self, call):
         self.calls += 1
         job = self.jobs.get(self.holder or 0) if self.held else None
         waits = job is not None and not job.running
         if self.held and (call.mode == "ignore" or (self.until is not None and not waits)):
             assert self.holder is not None
             return self.holder, "existing"
-        window = None if call.mode == "debounce" else call.stays
+        window = None if call.mode == "debounce" else call.dedup_for
         ends = None if window is None else self.clock + window
         if job is not None and waits:
             assert self.holder is not None
@@ -88,28 +79,28 @@ class Model:
             job.payload, job.failed = self.calls, False
             self.until = ends if self.until is None else self.until
             return self.holder, "replaced"
-        self.made += 1
+        self.last_id += 1
         due = self.due(call, self.clock, self.clock) if call.mode == "debounce" else self.clock
-        self.jobs[self.made] = Job(self.calls, due, self.clock)
-        self.holder, self.until = self.made, ends
-        return self.made, "inserted"
+        self.jobs[self.last_id] = Job(self.calls, due, self.clock)
+        self.holder, self.until = self.last_id, ends
+        return self.last_id, "inserted"
 
-    def due(self, call: Call, first: int, place: int) -> int:
-        """When a job runs that is put off: once it is overdue it keeps its place."""
-        assert call.stays is not None
-        due = self.clock + call.stays
-        if call.most is not None:
-            due = min(due, first + call.most)
-        return due if due > self.clock else min(self.clock, place)
+    def due(self, call, first, run_at):
+        """Return a debounced job's run time. An overdue job keeps its position."""
+        assert call.dedup_for is not None
+        due = self.clock + call.dedup_for
+        if call.max_wait is not None:
+            due = min(due, first + call.max_wait)
+        return due if due > self.clock else min(self.clock, run_at)
 
-    def end(self, job_id: int, *, undone: bool) -> None:
+    def end(self, job_id, *, cancelled):
         del self.jobs[job_id]
-        if self.holder == job_id and (undone or self.until is None or self.until <= self.clock):
+        if self.holder == job_id and (cancelled or self.until is None or self.until <= self.clock):
             self.holder = self.until = None
 
 
-def ready(model: Model) -> int | None:
-    """The job that a claim finds."""
+def ready(model):
+    """Return the id of the job that a claim should take."""
     waiting = [
         (job.run_at, job_id)
         for job_id, job in model.jobs.items()
@@ -118,32 +109,33 @@ def ready(model: Model) -> int | None:
     return min(waiting)[1] if waiting else None
 
 
-def play(conn: Connection, model: Model, step: Step, leases: dict[int, int]) -> None:
-    """Do it to both, and compare what they answer."""
+def apply(conn, model, step, leases):
+    """Apply a step to the database and the model, and compare the results."""
     if isinstance(step, int):
         model.clock += step
         conn.execute("select set_config('test.at', %s, true)", [f"{model.clock} s"])
     elif isinstance(step, Call):
-        row = conn.execute(ENQUEUE, [model.calls + 1, step.mode, step.stays, step.most]).fetchone()
+        row = conn.execute(
+            ENQUEUE, [model.calls + 1, step.mode, step.dedup_for, step.max_wait]
+        ).fetchone()
         assert row == model.enqueue(step)
     elif step == "claim":
         rows = conn.execute("select job_id, token from pgq_sql.claim('q', 'w')").fetchall()
-        found = [(int(str(job_id)), int(str(token))) for job_id, token in rows]
         expected = ready(model)
-        assert [job_id for job_id, _ in found] == ([] if expected is None else [expected])
-        for job_id, token in found:
+        assert [job_id for job_id, _ in rows] == ([] if expected is None else [expected])
+        for job_id, token in rows:
             leases[job_id] = token
             model.jobs[job_id].running = True
     elif step == "cancel":
         if model.jobs:
             job_id = max(model.jobs)
             assert conn.execute("select pgq_sql.cancel(%s)", [job_id]).fetchone() == ("cancelled",)
-            model.end(job_id, undone=True)
+            model.end(job_id, cancelled=True)
     elif running := [job_id for job_id, job in model.jobs.items() if job.running]:
         job_id = running[0]
         if step == "ack":
             conn.execute("select pgq_sql.ack(%s, %s)", [job_id, leases[job_id]])
-            model.end(job_id, undone=False)
+            model.end(job_id, cancelled=False)
         else:
             conn.execute("select pgq_sql.retry(%s, %s, delay => '0')", [job_id, leases[job_id]])
             job = model.jobs[job_id]
@@ -155,26 +147,32 @@ CALLS = st.one_of(
     st.builds(Call, st.sampled_from(["ignore", "replace"]), st.none() | SECONDS),
     st.builds(Call, st.just("debounce"), SECONDS, st.none() | SECONDS),
 )
+# An integer step advances the clock by that many seconds.
 STEPS = st.lists(
     CALLS | SECONDS | st.sampled_from(["claim", "ack", "retry", "cancel"]), min_size=2, max_size=25
 )
 
 
-def test_a_course_of_calls(conn: Connection) -> None:
+def test_matches_the_model(conn):
     conn.execute(CLOCK.encode())
     conn.execute("set test.at = '0'")
     conn.execute(
         "select pgq_sql.create_queue('q', max_attempts => 99, visibility_timeout => '1 h')"
     )
 
-    @settings(max_examples=250, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+    @settings(
+        max_examples=250,
+        derandomize=True,
+        deadline=None,
+        suppress_health_check=[HealthCheck.too_slow],
+    )
     @given(STEPS)
-    def check(steps: list[Step]) -> None:
-        model, leases = Model(), dict[int, int]()
+    def check(steps):
+        model, leases = Model(), {}
         with conn.transaction(force_rollback=True):
             conn.execute("alter sequence pgq_sql.job_id_seq restart")
             for step in steps:
-                play(conn, model, step, leases)
+                apply(conn, model, step, leases)
                 jobs = [
                     (job_id, job.payload, job.running, job.run_at)
                     for job_id, job in sorted(model.jobs.items())

@@ -1,11 +1,8 @@
-"""What doctor() finds about other sessions; tests/sql/doctor.sql has the rest."""
-
-from __future__ import annotations
+"""The findings of doctor() that need a second session. See also tests/sql/doctor.sql."""
 
 import pytest
 
-from support.fixtures import Connect
-from support.servers import ROOT, Connection
+from support.servers import ROOT
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 
@@ -15,7 +12,7 @@ FOUND = """
 
 
 @pytest.fixture
-def later(admin: Connection, conn: Connection) -> Connection:
+def later(admin, conn):
     """The owner's connection to a database with a queue, whose clock is ten minutes ahead."""
     conn.execute("select pgq_sql.create_queue('q')")
     admin.execute(CLOCK.encode())
@@ -23,11 +20,11 @@ def later(admin: Connection, conn: Connection) -> Connection:
     return conn
 
 
-def found(conn: Connection, finding: str) -> list[tuple[object, ...]]:
+def found(conn, finding):
     return conn.execute(FOUND, [finding]).fetchall()
 
 
-def test_long_transaction(later: Connection, connect: Connect) -> None:
+def test_long_transaction(later, connect):
     other = connect(autocommit=False)
     other.execute("set transaction isolation level repeatable read")
     other.execute("select 1")
@@ -41,7 +38,7 @@ def test_long_transaction(later: Connection, connect: Connect) -> None:
     assert f"pid {pid_of(other)}" not in [row[1] for row in found(later, "long transaction")]
 
 
-def test_open_producer(later: Connection, connect: Connect) -> None:
+def test_open_producer(later, connect):
     other = connect(autocommit=False)
     other.execute("select pgq_sql.enqueue('q', priority => 3)")
     later.execute("select pgq_sql.enqueue('q', priority => 3)")
@@ -58,5 +55,5 @@ def test_open_producer(later: Connection, connect: Connect) -> None:
     assert found(later, "open producer") == []
 
 
-def pid_of(conn: Connection) -> int:
+def pid_of(conn):
     return conn.info.backend_pid

@@ -91,9 +91,15 @@ def test_one_transaction_adds_children_in_two_installations(database, conn):
 def test_installations_use_different_lock_keys(database, conn):
     _install.migrate(database, schema="second")
     calls = (
-        "_lane_lock_key(98304)", "_bucket_lock_key(98304, '2026-01-01')", "_idle_lock_key(1)", "_group_lock_key(1, 'g')",
-        "_link_lock_key()", "_limit_lock_key(1)", "_epoch_lock_key()", "_channel(1)",
-    )  # fmt: skip
+        "_lane_lock_key(98304)",
+        "_bucket_lock_key(98304, '2026-01-01')",
+        "_idle_lock_key(1)",
+        "_group_lock_key(1, 'g')",
+        "_link_lock_key()",
+        "_limit_lock_key(1)",
+        "_epoch_lock_key()",
+        "_channel(1)",
+    )
     keys = [
         conn.execute(f"select {schema}.{call}").fetchone()
         for schema in ("pgq_sql", "second")

@@ -1,9 +1,6 @@
-"""What pgTAP's transaction on PostgreSQL 15 cannot show: real time, newer servers, huge values."""
-
-from __future__ import annotations
+"""Cases that the pgTAP files do not cover: real time, session settings and extreme values."""
 
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
 import psycopg
 import pytest
@@ -11,12 +8,9 @@ import pytest
 from pgq_sql import Client, InvalidArgument
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    from support.servers import Connection
 
-
-def test_pop_ends_all_that_it_answers(conn: Connection) -> None:
-    """However short the lease: to claim a thousand jobs takes longer than this one."""
+def test_pop_finishes_every_job_it_returns(conn):
+    """The lease is so short that it expires during the call."""
     conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '1 ms')")
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('1'::jsonb, array[1000]))")
     assert scalar(conn, "select count(*) from pgq_sql.pop('q', 1000)") == 1000
@@ -24,7 +18,7 @@ def test_pop_ends_all_that_it_answers(conn: Connection) -> None:
 
 
 @pytest.mark.parametrize("style", ["SQL, DMY", "SQL, MDY", "German", "Postgres"])
-def test_days_of_history_do_not_depend_on_the_caller(conn: Connection, style: str) -> None:
+def test_history_expiry_ignores_datestyle_and_timezone(conn, style):
     conn.execute("select set_config('datestyle', %s, false)", [style])
     conn.execute("""
         set timezone = 'Asia/Kolkata';
@@ -38,15 +32,13 @@ def test_days_of_history_do_not_depend_on_the_caller(conn: Connection, style: st
         assert scalar(conn, "select count from pgq_sql.sweep() where task = 'history'") == removed
 
 
-class TestForever:
-    """Intervals are infinite from PostgreSQL 17 on."""
-
+class TestInfiniteIntervals:
     @pytest.fixture(autouse=True)
-    def newer(self, conn: Connection) -> None:
+    def newer(self, conn):
         if conn.info.server_version < 170000:
             pytest.skip("intervals are finite before PostgreSQL 17")
 
-    def test_infinity_keeps(self, conn: Connection) -> None:
+    def test_infinite_retention(self, conn):
         conn.execute(
             "select pgq_sql.create_queue('q', keep_done => 'infinity', keep_dead => 'infinity')"
         )
@@ -61,7 +53,7 @@ class TestForever:
         ).fetchall() == [(1, "infinity")]
         assert scalar(conn, "select payload from pgq_sql.dead_jobs") == 2
 
-    def test_from_python(self, conn: Connection, database: str) -> None:
+    def test_from_python(self, conn, database):
         with Client(database) as client:
             client.create_queue("q", keep_done=timedelta.max, keep_dead=timedelta.max)
             with pytest.raises(InvalidArgument):
@@ -79,13 +71,13 @@ class TestForever:
             "retry_delay => 'infinity'",
         ],
     )
-    def test_infinity_is_refused(self, conn: Connection, setting: str) -> None:
-        with pytest.raises(psycopg.Error) as refused:
+    def test_infinity_is_rejected(self, conn, setting):
+        with pytest.raises(psycopg.Error) as rejected:
             conn.execute(f"select pgq_sql.create_queue('q', {setting})".encode())
-        assert refused.value.sqlstate == "22023"
+        assert rejected.value.sqlstate == "22023"
 
 
-# To build a letter around a value takes more stack than to read it.
+# Enqueues the most deeply nested payload possible. Wrapping it in a dead letter exceeds the stack.
 TOO_DEEP = """
     do $$
     declare
@@ -99,24 +91,25 @@ TOO_DEEP = """
     end $$"""
 
 
-def test_what_cannot_become_a_letter_stops_nobody(conn: Connection) -> None:
-    """It is dead, in `dead_jobs`; those that died with it are letters."""
-    conn.execute("select pgq_sql.create_queue('letters'), pgq_sql.create_queue('other')")
-    conn.execute("select pgq_sql.create_queue('q', dead_letter_queue => 'letters')")
-    conn.execute("select pgq_sql.enqueue('q', '\"flat\"', expires_in => '0')")
-    conn.execute(TOO_DEEP)
-    conn.execute("select pgq_sql.enqueue('other')")
-    assert scalar(conn, "select count(*) from pgq_sql.claim('other', 'w')") == 1
-    conn.execute("select pgq_sql.sweep()")
-    letters = conn.execute("select payload -> 'payload' from pgq_sql.jobs where queue = 'letters'")
+def test_payload_too_deep_for_a_dead_letter(admin):
+    """The job goes to `dead_jobs`, and the rest of its batch reaches the dead-letter queue."""
+    admin.execute("select pgq_sql.create_queue('letters'), pgq_sql.create_queue('other')")
+    admin.execute("select pgq_sql.create_queue('q', dead_letter_queue => 'letters')")
+    admin.execute("select pgq_sql.enqueue('q', '\"flat\"', expires_in => '0')")
+    admin.execute("set max_stack_depth = '300kB'")  # building the payload takes quadratic time
+    admin.execute(TOO_DEEP)
+    admin.execute("select pgq_sql.enqueue('other')")
+    assert scalar(admin, "select count(*) from pgq_sql.claim('other', 'w')") == 1
+    admin.execute("select pgq_sql.sweep()")
+    letters = admin.execute("select payload -> 'payload' from pgq_sql.jobs where queue = 'letters'")
     assert letters.fetchall() == [("flat",)]
-    assert scalar(conn, "select array_agg(job_id) from pgq_sql.dead_jobs") == [2]
+    assert scalar(admin, "select array_agg(job_id) from pgq_sql.dead_jobs") == [2]
 
 
 @pytest.mark.parametrize(
     "setting", ["standard_conforming_strings = off", "quote_all_identifiers = on"]
 )
-def test_settings_of_the_session_change_nothing(conn: Connection, setting: str) -> None:
+def test_session_settings_have_no_effect(conn, setting):
     conn.execute("select pgq_sql.create_queue('q', keep_done => '1 day')")
     conn.execute("select pgq_sql.enqueue('q')")
     conn.execute("update pgq_sql.job set keep_done = '-2 days'; select pgq_sql.pop('q')")

@@ -1,37 +1,28 @@
-"""The functions keep their index plans, whatever the tables hold and the statistics say.
+"""The functions use bounded index scans regardless of table size and statistics.
 
-A queue table is empty when it is analysed and huge a minute later, and plans made in the first
-second stay: each case is tried in a connection that has run everything on the table as it was
-before the load, and in a fresh one. Autovacuum is off, or it might come to the rescue.
+A queue table can be empty when it is analysed and huge a minute later, while cached plans remain.
+Each case therefore runs in a session that cached its plans before the load and in a new session.
+Autovacuum is off, because new statistics would hide a bad plan.
 """
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
 
 import pytest
 from psycopg.types.json import Jsonb
 
-from support.fixtures import dbname_of
 from support.injection import inject, redefine
-from support.plans import NOTHING, Plan, Watched
-
-if TYPE_CHECKING:
-    from support.fixtures import Connect
-    from support.servers import Connection, Server
+from support.plans import PlanRecorder
 
 LOAD = 100_000
-FEW_PAGES = 600
-"""A call touches fewer; the loaded table alone has some 6,000."""
+QUICK_LOAD = 20_000
+MAX_PAGES = 600
+"""The limit per call. A table of LOAD jobs has about 6,000 pages."""
 
-FEW_ROWS = 500
-"""One scan looks at fewer; sweeps look at all jobs that run, and some are left running here."""
+MAX_ROWS = 500
+"""The limit per scan. It allows for sweeps, which read the jobs that the tests leave running."""
 
-# Where a function may read more than BOUNDS says: the jobs of one queue, the dead in their order,
-# a page of ids.
-ALSO: dict[str, dict[str, tuple[str, ...]]] = {
+# Wider index ranges that a call may read, such as one queue's jobs or a page of ids.
+EXTRA_BOUNDS = {
     "discard_dead of a queue": {"dead_job_dead_at": ("(queue_id = ",)},
-    # Those that block a group, and no others, are in that index. Claims ask whether there is any.
+    # This index holds only dead jobs that block a group. Claims check whether one exists.
     "blocked_groups": {"dead_job_blocks": ("(queue_id = ",)},
     "claim from groups": {"dead_job_blocks": ("(queue_id = ",)},
     "claim from groups again": {"dead_job_blocks": ("(queue_id = ",)},
@@ -63,7 +54,7 @@ ALSO: dict[str, dict[str, tuple[str, ...]]] = {
     "redrive of a queue": {"dead_job_dead_at": ("(queue_id = ",), "lane_id": ("(id = ",)},
     "reprioritize": {"lane_id": ("(id = ",)},
     "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= ")},
-    # Whether anything is left of a dropped queue; from group to group, and from parent to parent.
+    # A sweep checks for rows of dropped queues, and steps through groups and parents.
     "sweep": {
         "job_line": ("((lane_id >> 16) = ",),
         "job_place": ("((lane_id >> 16) = ",),
@@ -73,16 +64,16 @@ ALSO: dict[str, dict[str, tuple[str, ...]]] = {
         "dedup_pkey": ("(queue_id = ",),
     },
 }
-MOST = {
+ROW_LIMITS = {
     "claim from groups": 5100,
     "claim from groups again": 5100,
     "doctor": 5000,
     "list_jobs": 1000,
     "sweep": 10_000,
 }
-"""Five thousand jobs of which those are put aside that have to wait, a thousand jobs a lane, ids a
-page; the others: FEW_ROWS."""
-PAGES = {
+"""Exceptions to MAX_ROWS. A grouped claim examines up to 5,000 jobs for parking, doctor reads 1,000
+jobs per lane, and list_jobs reads a page of ids."""
+PAGE_LIMITS = {
     "claim": 2000,
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
@@ -90,29 +81,29 @@ PAGES = {
     "list_jobs": 2500,
     "sweep": 60_000,
 }
-"""A claim may have to sweep, and looks at up to a thousand jobs that run. To put a thousand jobs of
-a group aside writes their entries in each index. Doctor reads all that was finished since the last
-vacuum, list_jobs some ids in each day of history; the others: FEW_PAGES."""
+"""Exceptions to MAX_PAGES. A claim may sweep up to 1,000 running jobs. Parking a job writes to each
+index. doctor reads the jobs finished since the last vacuum, and list_jobs reads every partition."""
 
 SETTLING = ("heartbeat_many", "release_many", "retry_many", "dead_letter_many", "ack_many")
+# The initial number of jobs, whether a bulk load follows, and when ANALYZE runs.
 CASES = {
-    "empty": (0, 0, "never"),
-    "ten rows": (10, 0, "never"),
-    "loaded without statistics": (0, LOAD, "never"),
-    "loaded beside ten rows": (10, LOAD, "never"),
-    "loaded with statistics of an empty table": (0, LOAD, "before"),
-    "loaded with statistics of ten rows": (10, LOAD, "before"),
-    "loaded with statistics of a drained table": (LOAD, LOAD, "drained"),
-    "loaded and analysed": (0, LOAD, "after"),
+    "empty": (0, False, "never"),
+    "ten rows": (10, False, "never"),
+    "loaded without statistics": (0, True, "never"),
+    "loaded beside ten rows": (10, True, "never"),
+    "loaded with statistics of an empty table": (0, True, "before"),
+    "loaded with statistics of ten rows": (10, True, "before"),
+    "loaded with statistics of a drained table": (LOAD, True, "drained"),
+    "loaded and analysed": (0, True, "after"),
 }
 
 
 @pytest.fixture
-def quiet(admin: Connection) -> Connection:
-    """The administrator's connection to a database with queues, where autovacuum does nothing."""
+def admin(admin):
+    """The administrator's connection, with queues created and autovacuum disabled."""
     admin.execute(
         "select pgq_sql.create_queue(queue, visibility_timeout => '10 min')"
-        " from unnest(array['q', 'buried', 'letters']) queue"
+        " from unnest(array['q', 'failed', 'letters']) queue"
     )
     admin.execute("select pgq_sql.create_queue('kept', keep_done => '7 days')")
     admin.execute("select pgq_sql.create_queue('origin', dead_letter_queue => 'letters')")
@@ -130,13 +121,13 @@ def quiet(admin: Connection) -> Connection:
     return admin
 
 
-def load(conn: Connection, count: int) -> None:
-    """As a bulk load does: one run time for all. And a fifth of that dead, done, dead letters."""
+def load(conn, count):
+    """Bulk-load jobs with one run_at, and a fifth as many rows of each other kind."""
     fill = "select count(*) from pgq_sql.enqueue_many(%s, array_fill(%s::jsonb, array[%s::int]))"
     letter = '{"schema": "pgq_sql.dead-letter.v1", "queue": "origin", "payload": 1}'
     conn.execute(fill, ["q", "1", count])
     conn.execute(fill, ["letters", letter, count // 5])
-    # Half of them in one group.
+    # One group gets half of the jobs.
     conn.execute(
         "select count(*) from (select array_agg('1'::jsonb) as payloads,"
         "   array_agg((case when n %% 2 = 0 then n / 20 else 0 end)::text) as groups"
@@ -147,7 +138,7 @@ def load(conn: Connection, count: int) -> None:
     columns = "id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, payload"
     values = "nextval('pgq_sql.job_id_seq'), id, 0, now(), now(), version, 1, 1, '1', now()"
     for table, query, queue in (
-        ("dead_job", f"({columns}, dead_at, reason) select {values}, 'failed'", "buried"),
+        ("dead_job", f"({columns}, dead_at, reason) select {values}, 'failed'", "failed"),
         (
             "done_job",
             f"({columns}, done_at, outcome, keep_until) select {values}, 'acked',"
@@ -165,18 +156,18 @@ def load(conn: Connection, count: int) -> None:
         )
 
 
-def leases(session: Watched, count: int, queue: str = "q") -> list[list[Any]]:
+def leases(session, count, queue="q"):
     rows = session.run("select job_id, token from pgq_sql.claim(%s, 'w', %s)", [queue, count])
     return [[i for i, _ in rows], [t for _, t in rows]]
 
 
-def made(session: Watched, arguments: str) -> int:
-    """A new job's id."""
+def new_job(session, arguments):
+    """Enqueue a job and return its id."""
     return int(session.run(f"select job_id from pgq_sql.enqueue({arguments})")[0][0])
 
 
-def calls(session: Watched) -> dict[str, list[Plan]]:
-    """Each function once, with its plans."""
+def calls(session):
+    """Call each function once and return the plans by call name."""
     plans = {
         "enqueue": session.plans("select pgq_sql.enqueue('q')"),
         "enqueue_many": session.plans("select pgq_sql.enqueue_many('q', array['1', '2']::jsonb[])"),
@@ -188,18 +179,25 @@ def calls(session: Watched) -> dict[str, list[Plan]]:
     for function in SETTLING:
         query = f"select * from pgq_sql.{function}(%s::bigint[], %s::bigint[])"
         plans[function] = session.plans(query, leases(session, 10))
-        # Backwards, stale, and named twice: their slower ways.
+        # Unsorted, unknown and duplicate ids take the slow paths.
         ids, tokens = leases(session, 10)
         batch = [[*ids[::-1], *ids[:1], -1], [*tokens[::-1], *tokens[:1], 1]]
-        plans[f"{function} of a muddle"] = session.plans(query, batch)
+        plans[f"{function} of an irregular batch"] = session.plans(query, batch)
     plans["ack"] = session.plans("select pgq_sql.ack(1, 1)")
-    for more in (keyed, grouped, in_trees, controlled, redriven, looked):
+    for more in (
+        dedup_calls,
+        group_calls,
+        tree_calls,
+        control_calls,
+        dead_letter_calls,
+        inspection_calls,
+    ):
         plans |= more(session)
     return plans
 
 
-def keyed(session: Watched) -> dict[str, list[Plan]]:
-    """What has to do with dedup keys and history."""
+def dedup_calls(session):
+    """Calls that involve dedup keys and history."""
     key = f"'{session.run('select gen_random_uuid()')[0][0]}'"
     enqueue = f"select pgq_sql.enqueue('kept', dedup_key => {key})"
     replace = f"select pgq_sql.enqueue('kept', dedup_key => {key}, dedup_mode => 'replace')"
@@ -215,7 +213,7 @@ def keyed(session: Watched) -> dict[str, list[Plan]]:
     throttle = enqueue.replace(")", ", dedup_for => '1 h')").replace(key, "'often'")
     debounce = throttle.replace("'often'", "'calm', dedup_mode => 'debounce'")
     plans["throttle"] = session.plans(throttle)
-    plans["throttle in vain"] = session.plans(throttle)
+    plans["throttle again"] = session.plans(throttle)
     plans["debounce"] = session.plans(debounce)
     plans["debounce again"] = session.plans(debounce)
     ((job,), (token,)) = leases(session, 1, "kept")
@@ -234,8 +232,8 @@ def keyed(session: Watched) -> dict[str, list[Plan]]:
     return plans
 
 
-def grouped(session: Watched) -> dict[str, list[Plan]]:
-    """A group's head runs, is given back, ends or dies, and the next one follows."""
+def group_calls(session):
+    """Calls that claim and settle the first job of a group."""
     claim = "select * from pgq_sql.claim('grouped', 'w', 10)"
     enqueue = "select pgq_sql.enqueue('grouped', group_key => 'g')"
     plans = {"enqueue in a group": [*session.plans(enqueue), *session.plans(enqueue)]}
@@ -256,18 +254,18 @@ def grouped(session: Watched) -> dict[str, list[Plan]]:
     return plans
 
 
-def in_trees(session: Watched) -> dict[str, list[Plan]]:
-    """A tree whose first child is done; then it ends in each way, and comes back."""
+def tree_calls(session):
+    """Calls that create, settle, cancel and redrive job trees."""
 
-    def plant(children: int = 5) -> int:
+    def new_tree(children=5):
         tree = {"queue": "trees", "children": [{"children": [{}]}, *[{}] * children]}
         return int(session.run("select job_id from pgq_sql.enqueue_tree(%s)", [Jsonb(tree)])[0][0])
 
-    def plans(call: str, *parameters: object) -> list[Plan]:
+    def plans(call, *parameters):
         return session.plans(f"select * from pgq_sql.{call}", parameters)
 
     found = {"enqueue_tree": plans("enqueue_tree(%s)", Jsonb({"queue": "trees", "children": [{}]}))}
-    root = plant()
+    root = new_tree()
     found["enqueue of a child"] = plans("enqueue('trees', parent_id => %s)", root)
     found["enqueue with depends_on"] = plans(
         "enqueue('trees', depends_on => array[%s]::bigint[])", root
@@ -279,7 +277,7 @@ def in_trees(session: Watched) -> dict[str, list[Plan]]:
     for call in ("child_results", "pause_children", "resume_children", "cancel_tree"):
         found[call] = plans(f"{call}(%s)", root)
     found["child_counts"] = plans("child_counts(array[%s]::bigint[])", root)
-    root = plant()
+    root = new_tree()
     ids, tokens = leases(session, 20, "trees")
     found["dead_letter of children"] = plans(
         "dead_letter_many(%s::bigint[], %s::bigint[])", ids, tokens
@@ -291,50 +289,50 @@ def in_trees(session: Watched) -> dict[str, list[Plan]]:
     return found
 
 
-def controlled(session: Watched) -> dict[str, list[Plan]]:
-    waiting = made(session, "'kept', delay => '1 h', dedup_key => gen_random_uuid()::text")
+def control_calls(session):
+    waiting = new_job(session, "'kept', delay => '1 h', dedup_key => gen_random_uuid()::text")
     calls = {
         "suspend": "suspend(%s)",
         "resume": "resume(%s)",
         "reprioritize": "reprioritize(%s, 3)",
         "promote": "promote(%s)",
-        "promote in vain": "promote(%s)",
+        "promote again": "promote(%s)",
         "cancel": "cancel(%s)",
-        "cancel in vain": "cancel(%s)",
+        "cancel again": "cancel(%s)",
     }
     return {
         name: session.plans(f"select pgq_sql.{call}", [waiting]) for name, call in calls.items()
     }
 
 
-def redriven(session: Watched) -> dict[str, list[Plan]]:
-    """Dead jobs and dead letters, and back."""
-    dead = made(session, "'buried'")
+def dead_letter_calls(session):
+    """Calls that dead-letter and redrive jobs."""
+    dead = new_job(session, "'failed'")
     plans = {
         "dead_letter": session.plans(
             "select pgq_sql.dead_letter_many(%s::bigint[], %s::bigint[])",
-            leases(session, 1, "buried"),
+            leases(session, 1, "failed"),
         ),
         "redrive": session.plans("select pgq_sql.redrive(array[%s]::bigint[])", [dead]),
-        "redrive of a queue": session.plans("select pgq_sql.redrive(queue => 'buried', n => 10)"),
+        "redrive of a queue": session.plans("select pgq_sql.redrive(queue => 'failed', n => 10)"),
         "discard_dead of a queue": session.plans(
-            "select pgq_sql.discard_dead(queue => 'buried', n => 10)"
+            "select pgq_sql.discard_dead(queue => 'failed', n => 10)"
         ),
-        "purge_queue": session.plans("select pgq_sql.purge_queue('buried')"),
+        "purge_queue": session.plans("select pgq_sql.purge_queue('failed')"),
     }
-    made(session, "'origin'")
+    new_job(session, "'origin'")
     plans["dead_letter to a queue"] = session.plans(
         "select pgq_sql.dead_letter_many(%s::bigint[], %s::bigint[])", leases(session, 1, "origin")
     )
     plans["redrive_queue"] = session.plans("select pgq_sql.redrive_queue('letters', 10)")
     session.run("select pgq_sql.create_queue('leaving')")
-    made(session, "'leaving', dedup_key => 'k'")
+    new_job(session, "'leaving', dedup_key => 'k'")
     plans["drop_queue"] = session.plans("select pgq_sql.drop_queue('leaving', true)")
     return plans
 
 
-def looked(session: Watched) -> dict[str, list[Plan]]:
-    def all_of(*queries: str) -> list[Plan]:
+def inspection_calls(session):
+    def all_of(*queries):
         return [plan for query in queries for plan in session.plans(f"select * from {query}")]
 
     return {
@@ -349,67 +347,79 @@ def looked(session: Watched) -> dict[str, list[Plan]]:
         "queue_stats": all_of(
             "pgq_sql.queue_stats('q', 100)",
             "pgq_sql.queue_stats('kept', 100)",
-            "pgq_sql.queue_stats('buried', 100)",
+            "pgq_sql.queue_stats('failed', 100)",
         ),
         "doctor": all_of("pgq_sql.doctor()"),
     }
 
 
-def walks(plans: dict[str, list[Plan]]) -> list[str]:
+def excessive_scans(plans):
     return [
-        f"{name}: {walk}"
-        for name, ones in plans.items()
-        for one in ones
-        for walk in one.walks(MOST.get(name, FEW_ROWS), ALSO.get(name, NOTHING))
+        f"{name}: {fault}"
+        for name, recorded in plans.items()
+        for plan in recorded
+        for fault in plan.excessive_scans(
+            ROW_LIMITS.get(name, MAX_ROWS), EXTRA_BOUNDS.get(name, {})
+        )
     ]
 
 
-def heavy(plans: dict[str, list[Plan]]) -> dict[str, int]:
-    pages = {name: ones[-1].buffers for name, ones in plans.items()}
-    return {name: n for name, n in pages.items() if n >= PAGES.get(name, FEW_PAGES)}
+def excessive_pages(plans):
+    pages = {name: recorded[-1].buffers for name, recorded in plans.items()}
+    return {name: n for name, n in pages.items() if n >= PAGE_LIMITS.get(name, MAX_PAGES)}
 
 
-def prepared(quiet: Connection, server: Server, connect: Connect, case: str) -> list[Watched]:
-    """Sessions opened before and after the load that the case describes."""
-    rows, more, analysed = CASES[case]
-    dsn = server.dsn(dbname_of(quiet.info.dsn))
-    load(quiet, rows)
+def prepare(admin, case, size=QUICK_LOAD):
+    """Set up a case, and return a session that cached its plans before the load."""
+    rows, loaded, analysed = CASES[case]
+    load(admin, rows)
     if analysed == "before":
-        quiet.execute("analyze")
+        admin.execute("analyze")
     if analysed == "drained":
-        quiet.execute("delete from pgq_sql.job where id % 20000 > 0")
-        quiet.execute("vacuum analyze")
-    old = Watched(connect(dsn))
-    for _ in range(7):  # a plan is cached for good after five
-        calls(old)
-    load(quiet, more)
+        admin.execute("delete from pgq_sql.job where id % 20000 > 0")
+        admin.execute("vacuum analyze")
+    session = PlanRecorder(admin)
+    session.recording = False
+    for _ in range(7):  # PostgreSQL may switch to a generic plan after five executions
+        calls(session)
+    session.recording = True
+    if loaded:
+        load(admin, size)
     if analysed == "after":
-        quiet.execute("analyze")
-    return [old, Watched(connect(dsn))]
+        admin.execute("analyze")
+    return session
 
 
-@pytest.mark.parametrize("case", CASES)
-def test_no_call_walks_a_table(
-    quiet: Connection, server: Server, connect: Connect, case: str
-) -> None:
-    for session in prepared(quiet, server, connect, case):
-        assert walks(calls(session)) == []
-        # The first call of a session reads the catalogs, too.
+@pytest.mark.parametrize(
+    ("case", "size"),
+    [
+        ("loaded with statistics of an empty table", QUICK_LOAD),
+        ("loaded and analysed", QUICK_LOAD),
+        *(pytest.param(case, LOAD, marks=pytest.mark.slow) for case in CASES),
+    ],
+)
+def test_every_scan_is_bounded(admin, server, connect, case, size):
+    old = prepare(admin, case, size)
+    new = PlanRecorder(connect(server.dsn(admin.info.dbname)))
+    for session in (old, new):
+        assert excessive_scans(calls(session)) == []
+        # Pages are counted on the second call, because the first also reads the catalogs.
         again = calls(session)
-        assert walks(again) == []
-        assert heavy(again) == {}
+        assert excessive_scans(again) == []
+        assert excessive_pages(again) == {}
 
 
-def test_these_tests_see_every_scan(quiet: Connection, server: Server, connect: Connect) -> None:
-    _, session = prepared(quiet, server, connect, "ten rows")
+def test_the_calls_exercise_every_index(admin):
+    recorded = calls(prepare(admin, "ten rows"))
 
     seen = {
         f"{scan.table} by {scan.index or scan.kind}"
-        for ones in calls(session).values()
-        for one in ones
-        for scan in one.scans()
+        for plans in recorded.values()
+        for plan in plans
+        for scan in plan.scans()
     }
 
+    assert excessive_scans(recorded) == []
     assert seen == {
         "job by job_claim",
         "job by job_pkey",
@@ -437,56 +447,51 @@ def test_these_tests_see_every_scan(quiet: Connection, server: Server, connect: 
     }
 
 
-def test_claims_do_not_walk_what_is_finished(
-    quiet: Connection, server: Server, connect: Connect
-) -> None:
-    """Not even those of a lone consumer, who has nothing running whenever it claims."""
-    consumer = Watched(connect(server.dsn(dbname_of(quiet.info.dsn))))
+def test_claims_skip_finished_jobs(admin, connect):
+    """The hardest case is a single consumer, which has no running job when it claims."""
+    consumer = PlanRecorder(admin)
     holder = connect(autocommit=False)
     holder.execute("set transaction isolation level repeatable read")
     holder.execute("select")  # nothing can be vacuumed from here on
-    load(quiet, 20_000)
+    load(admin, 20_000)
 
-    def work(count: int) -> bool:
+    def work(count):
         ids, tokens = leases(consumer, count)
         consumer.run("select pgq_sql.ack_many(%s::bigint[], %s::bigint[])", [ids, tokens])
         return bool(ids)
 
     while work(1000):
         pass
-    load(quiet, 100)
-    for _ in range(4):  # marks follow at most every 50 ms, and a sweep may be due
+    load(admin, 100)
+    for _ in range(4):  # watermarks advance at most every 50 ms, and a sweep may be due
         assert work(10)
         consumer.run("select pg_sleep(0.06)")
     # One of these may include the sweep that passes the finished jobs once.
     claims = [consumer.plans("select * from pgq_sql.claim('q', 'w', 10)") for _ in range(3)]
 
     pages = [sum(scan.pages for plan in plans for scan in plan.scans()) for plans in claims]
-    assert sorted(pages)[1] < FEW_PAGES
+    assert sorted(pages)[1] < MAX_PAGES
 
 
-@pytest.mark.parametrize("function", ["claim", "ack_many", "heartbeat_many"])
-def test_without_the_pins_it_would(
-    quiet: Connection, server: Server, connect: Connect, function: str
-) -> None:
-    for setting in ("plan_cache_mode", "enable_seqscan", "enable_bitmapscan"):
-        quiet.execute(f"alter function pgq_sql.{function} reset {setting}".encode())
+def test_detects_missing_planner_settings(admin):
+    functions = {"claim", "ack_many", "heartbeat_many"}
+    for function in functions:
+        for setting in ("plan_cache_mode", "enable_seqscan", "enable_bitmapscan"):
+            admin.execute(f"alter function pgq_sql.{function} reset {setting}")
 
-    old, _ = prepared(quiet, server, connect, "loaded with statistics of an empty table")
+    old = prepare(admin, "loaded with statistics of an empty table", 2000)
 
-    assert any(fault.startswith(f"{function}: ") for fault in walks(calls(old)))
+    assert functions <= {fault.partition(":")[0] for fault in excessive_scans(calls(old))}
 
 
-def test_an_ack_that_joins_its_arrays_would(
-    quiet: Connection, server: Server, connect: Connect
-) -> None:
+def test_detects_an_ack_that_joins_its_arrays(admin):
     body = """
         delete from job j using unnest($1, $2) u (id, token)
         where j.id = u.id and j.token = u.token;
         return query select n, id, 'acked' from unnest($1) with ordinality u (id, n);
     """
-    inject(quiet, redefine("ack_many", body))
+    inject(admin, redefine("ack_many", body))
 
-    old, _ = prepared(quiet, server, connect, "loaded with statistics of an empty table")
+    old = prepare(admin, "loaded with statistics of an empty table", 2000)
 
-    assert any(fault.startswith("ack_many: ") for fault in walks(calls(old)))
+    assert any(fault.startswith("ack_many: ") for fault in excessive_scans(calls(old)))

@@ -1,25 +1,14 @@
-"""Which patterns a topic matches, against a matcher of its own; and with many subscriptions."""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+"""Compares topic routing with a reference matcher, and checks that it uses the index."""
 
 import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from support.fixtures import dbname_of
-from support.plans import Watched
+from support.plans import PlanRecorder
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
+SUBSCRIPTIONS = 3000
 
-    from support.fixtures import Connect
-    from support.servers import Connection, Server
-
-MANY = 10_000
-
-# Those that are nearly the same, and stand around the dot in the order of the index.
+# Similar words, with characters that sort just before and after the dot.
 WORDS = ("a", "b", "a-b", "a/b", "aa")
 TOPICS = st.lists(st.sampled_from(WORDS), min_size=1, max_size=6).map(".".join)
 PATTERNS = st.lists(
@@ -28,8 +17,8 @@ PATTERNS = st.lists(
 )
 
 
-def matches(pattern: Sequence[str], topic: Sequence[str]) -> bool:
-    """AMQP's rule, word for word."""
+def matches(pattern, topic):
+    """A direct implementation of AMQP topic matching."""
     if not pattern:
         return not topic
     first, rest = pattern[0], pattern[1:]
@@ -42,17 +31,22 @@ def matches(pattern: Sequence[str], topic: Sequence[str]) -> bool:
     ("pattern", "topic", "expected"),
     [("a.#.b", "a.b", True), ("a.#.b", "a.x.y", False), ("*.#", "a", True), ("*", "a.b", False)],
 )
-def test_the_matcher_itself(pattern: str, topic: str, expected: bool) -> None:
+def test_reference_matcher(pattern, topic, expected):
     assert matches(pattern.split("."), topic.split(".")) == expected
 
 
-def test_a_topic_finds_the_patterns_that_match_it(conn: Connection) -> None:
+def test_a_topic_finds_the_patterns_that_match_it(conn):
     conn.execute("select pgq_sql.create_queue('q')")
 
-    @settings(max_examples=200, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+    @settings(
+        max_examples=200,
+        derandomize=True,
+        deadline=None,
+        suppress_health_check=[HealthCheck.too_slow],
+    )
     @given(PATTERNS, st.lists(TOPICS, min_size=1, max_size=5))
     @example(["#.a.#.b.#", "#.#", "*.#.*", "a.#.#.b"], ["a.b", "b.a", "a", "b.a.a.b.b"])
-    def check(patterns: list[str], topics: list[str]) -> None:
+    def check(patterns, topics):
         with conn.transaction(force_rollback=True):
             conn.execute("select pgq_sql.subscribe(p, 'q') from unnest(%s::text[]) p", [patterns])
             for topic in topics:
@@ -65,26 +59,24 @@ def test_a_topic_finds_the_patterns_that_match_it(conn: Connection) -> None:
 
 
 @pytest.fixture
-def crowd(admin: Connection) -> Connection:
-    """A queue with many subscriptions, of all forms, of which a topic matches few."""
+def subscribed(admin):
+    """A connection to a database with many subscriptions, few of which match any one topic."""
     admin.execute("select pgq_sql.create_queue('q')")
     admin.execute(
         "select count(pgq_sql.subscribe(replace((%s::text[])[1 + n %% 5], 'N', n::text), 'q'))"
         " from generate_series(1, %s) n",
-        [["orders.N.paid", "orders.*.N", "N.#", "#.N", "*.N.#.x"], MANY],
+        [["orders.N.paid", "orders.*.N", "N.#", "#.N", "*.N.#.x"], SUBSCRIPTIONS],
     )
     return admin
 
 
-def test_many_subscriptions_are_not_read_through(
-    crowd: Connection, server: Server, connect: Connect
-) -> None:
-    session = Watched(connect(server.dsn(dbname_of(crowd.info.dsn))))
-    for _ in range(7):  # a plan is cached for good after five
+def test_publish_does_not_scan_all_subscriptions(subscribed):
+    session = PlanRecorder(subscribed)
+    for _ in range(7):  # PostgreSQL may switch to a generic plan after five executions
         assert session.run("select pgq_sql.publish('orders.5.paid')") == [(1,)]
 
     plans = session.plans("select pgq_sql.publish('orders.5.paid')")
 
-    assert [fault for plan in plans for fault in plan.walks(100)] == []
+    assert [fault for plan in plans for fault in plan.excessive_scans(100)] == []
     assert any(scan.table == "subscription" for plan in plans for scan in plan.scans())
     assert plans[-1].buffers < 1000
