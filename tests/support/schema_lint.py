@@ -123,6 +123,16 @@ def unpinned_search_paths(conn):
     ]
 
 
+def jit_with_disabled_plans(conn):
+    """A function that disables a plan type also disables JIT, which the cost penalty triggers."""
+    return _strings(
+        conn,
+        "select proname || ' does not set jit = off' from pg_proc"
+        " where pronamespace = %(schema)s::regnamespace"
+        " and proconfig::text ~ 'enable_[a-z]+=off' and 'jit=off' <> all (proconfig)",
+    )
+
+
 def open_to_public(conn):
     """PUBLIC holds no privilege on the schema nor on anything in it."""
     return _strings(
@@ -355,6 +365,7 @@ def capability_mismatches(conn):
 RULES = (
     overloads,
     unpinned_search_paths,
+    jit_with_disabled_plans,
     open_to_public,
     public_functions_as_invoker,
     without_comment,

@@ -24,8 +24,8 @@ pytestmark = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not instal
 HERE = Path(__file__).parents[1]
 NEVER = 1000.0
 POLLING_WARNING = (
-    "cannot listen, so only polling: NotSupportedError: notifications do not come through:"
-    " is this a pooler? see listener_dsn"
+    "cannot listen, falling back to polling: NotSupportedError:"
+    " the test notification did not arrive; behind a pooler, set listener_dsn"
 )
 
 
@@ -122,7 +122,7 @@ class TestWorkerPolls:
         monkeypatch,
         caplog,
     ):
-        monkeypatch.setattr(_listener, "TRY_AGAIN_AFTER", 0.05)
+        monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
         attempts = []
         effects = []
 

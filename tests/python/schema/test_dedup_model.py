@@ -3,6 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -153,7 +154,8 @@ STEPS = st.lists(
 )
 
 
-def test_matches_the_model(conn):
+@pytest.mark.parametrize("examples", [80, pytest.param(1000, marks=pytest.mark.slow)])
+def test_matches_the_model(conn, examples):
     conn.execute(CLOCK.encode())
     conn.execute("set test.at = '0'")
     conn.execute(
@@ -161,7 +163,7 @@ def test_matches_the_model(conn):
     )
 
     @settings(
-        max_examples=250,
+        max_examples=examples,
         derandomize=True,
         deadline=None,
         suppress_health_check=[HealthCheck.too_slow],

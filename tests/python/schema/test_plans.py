@@ -364,9 +364,11 @@ def excessive_scans(plans):
     ]
 
 
-def excessive_pages(plans):
+def excessive_pages(plans, version):
+    # Before PostgreSQL 17, each of 200 ids costs two page accesses in each of 20 tables.
+    limits = PAGE_LIMITS | ({"list_jobs": 10_000} if version < 170000 else {})
     pages = {name: recorded[-1].buffers for name, recorded in plans.items()}
-    return {name: n for name, n in pages.items() if n >= PAGE_LIMITS.get(name, MAX_PAGES)}
+    return {name: n for name, n in pages.items() if n >= limits.get(name, MAX_PAGES)}
 
 
 def prepare(admin, case, size=QUICK_LOAD):
@@ -406,7 +408,7 @@ def test_every_scan_is_bounded(admin, server, connect, case, size):
         # Pages are counted on the second call, because the first also reads the catalogs.
         again = calls(session)
         assert excessive_scans(again) == []
-        assert excessive_pages(again) == {}
+        assert excessive_pages(again, server.version) == {}
 
 
 def test_the_calls_exercise_every_index(admin):
@@ -484,6 +486,7 @@ def test_detects_missing_planner_settings(admin):
     assert functions <= {fault.partition(":")[0] for fault in excessive_scans(calls(old))}
 
 
+@pytest.mark.slow
 def test_detects_an_ack_that_joins_its_arrays(admin):
     body = """
         delete from job j using unnest($1, $2) u (id, token)
