@@ -1,11 +1,7 @@
 """Calls of each public function with unusual arguments."""
 
-from __future__ import annotations
-
-from support.servers import Connection
-
-# One value that is accepted, for each argument that has no default.
-USUAL = {
+# A valid value for each argument that has no default.
+VALID = {
     "queue": "'q'",
     "payloads": "array['1', '2']::jsonb[]",
     "worker": "'w'",
@@ -24,8 +20,8 @@ USUAL = {
     "tree": """'{"queue": "q"}'""",
 }
 
-# Without which they would refuse everything.
-ALSO = {"schedule": {"cron": "'@daily'"}, "next_runs": {"cron": "'@daily'"}}
+# Optional arguments without which these functions reject every call.
+EXTRA_ARGUMENTS = {"schedule": {"cron": "'@daily'"}, "next_runs": {"cron": "'@daily'"}}
 
 ODD = {
     "text": [
@@ -52,31 +48,39 @@ ODD = {
     ],
 }  # fmt: skip
 
-# Infinity came to intervals with PostgreSQL 17.
-NEWER = {"interval": ["'infinity'", "'-infinity'"]}
+for _type in ("text", "integer", "bigint", "interval", "timestamptz", "jsonb"):
+    ODD[f"{_type}[]"] = [
+        "'{}'",
+        "'{null,null}'",
+        "'{{null,null}}'",
+        f"array[{ODD[_type][0]}, {ODD[_type][1]}]",
+        f"array[{ODD[_type][0]}]",
+        f"array[{ODD[_type][-1]}, {ODD[_type][-2]}]",
+    ]
+
+# Intervals can be infinite since PostgreSQL 17.
+SINCE_17 = {"interval": ["'infinity'", "'-infinity'"]}
 
 
-def calls(conn: Connection) -> list[str]:
-    """Every function called with one odd argument."""
-    made = []
+def calls(conn):
+    """Returns a call for each function, argument and unusual value. Other arguments are valid."""
+    statements = []
     for name, arguments, defaults in conn.execute(
         "select p.proname, array(select array[x.name, format_type(x.type, null)]"
-        "   from unnest(p.proargnames, p.proargtypes::oid[]) with ordinality x(name, type, place)"
-        "   where x.place <= p.pronargs), p.pronargdefaults"
+        "   from unnest(p.proargnames, p.proargtypes::oid[]) with ordinality x(name, type, n)"
+        "   where x.n <= p.pronargs), p.pronargdefaults"
         " from pg_proc p where p.pronamespace = 'pgq_sql'::regnamespace and p.proname !~ '^_'"
         " order by 1"
     ):
-        assert isinstance(arguments, list)
-        assert isinstance(defaults, int)
-        usual = {a: USUAL[a] for a, _ in arguments[: len(arguments) - defaults]}
-        usual |= ALSO.get(str(name), {})
+        valid = {a: VALID[a] for a, _ in arguments[: len(arguments) - defaults]}
+        valid |= EXTRA_ARGUMENTS.get(str(name), {})
         for argument, kind in arguments:
             kind = kind.replace("timestamp with time zone", "timestamptz")
             values = ["null", *ODD[kind]]
             if conn.info.server_version >= 170000:
-                values += NEWER.get(kind, [])
+                values += SINCE_17.get(kind, [])
             for value in values:
-                given = {**usual, argument: f"({value})::{kind}"}
+                given = {**valid, argument: f"({value})::{kind}"}
                 listed = ", ".join(f"{a} => {v}" for a, v in given.items())
-                made.append(f"select * from pgq_sql.{name}({listed})")
-    return made
+                statements.append(f"select * from pgq_sql.{name}({listed})")
+    return statements

@@ -1,12 +1,8 @@
-"""Notifications that nobody sent for a reason, and how often a worker looks because of them."""
+"""Floods a channel with spurious notifications and counts the polls that they cause."""
 
-from __future__ import annotations
-
-import threading
 import time
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, LiteralString
 
 from support.proxied_worker import PATIENCE, Work, at_work
 from support.proxy import Proxy
@@ -14,16 +10,11 @@ from support.servers import wait_until
 from support.sql import scalar
 from support.workers import listening
 
-if TYPE_CHECKING:
-    from support.servers import Connection
+POLL_INTERVAL = 1.0
+PER_SECOND = 10_000
 
-INTERVAL = 1.0
-"""The worker's poll interval."""
-A_SECOND = 10_000
-"""Notifications in the flood."""
-
-NUMBERS: LiteralString = "n::text"
-JUNK: LiteralString = """
+NUMBERS = "n::text"
+ARBITRARY = """
   case mod(n, 100)
     when 0 then repeat(chr(1 + mod(n, 30000)), 2000)
     when 1 then ''
@@ -34,59 +25,53 @@ JUNK: LiteralString = """
 """
 
 
-def flood(conn: Connection, channel: str, seconds: float, payload: LiteralString = NUMBERS) -> int:
-    """Notify as often as that, for so long; the answer is how often it was."""
-    began, sent = time.monotonic(), 0
-    while (elapsed := time.monotonic() - began) < seconds:
-        due = int(elapsed * A_SECOND) - sent
+def flood(conn, channel, seconds, payload=NUMBERS):
+    """Sends PER_SECOND notifications per second and returns their number."""
+    started, sent = time.monotonic(), 0
+    while (elapsed := time.monotonic() - started) < seconds:
+        due = int(elapsed * PER_SECOND) - sent
         if due < 100:
-            threading.Event().wait(0.005)
+            time.sleep(0.005)
             continue
-        # Equal ones in one transaction would become one.
+        # The payloads differ because PostgreSQL merges equal notifications in a transaction.
         query = f"select pg_notify(%s, {payload}) from generate_series(%s::int, %s) n"
-        conn.execute(query.encode(), [channel, sent + 1, sent + due])
+        conn.execute(query, [channel, sent + 1, sent + due])
         sent += due
     return sent
 
 
 @dataclass(frozen=True)
-class Disturbed:
-    """What a flood has led to."""
-
+class FloodResult:
     sent: int
-    looks: int
-    """How often the worker looked into its queue."""
+    polls: int
     intervals: float
-    """How long the flood was, in poll intervals."""
+    """The duration of the flood in poll intervals."""
 
     @property
-    def too_many(self) -> int:
-        """Looks beyond one more in each interval."""
-        # Each pause is up to a quarter shorter than the interval. The last ones allow for a way of
-        # looking less and less often that begins anew with the flood.
-        return max(0, self.looks - round(2 * self.intervals / 0.75 + 8))
+    def excess_polls(self):
+        """The polls beyond the regular one and one extra per interval."""
+        # Jitter shortens an interval by up to a quarter. The 8 allows for the polling backoff,
+        # which restarts when the flood begins.
+        return max(0, self.polls - round(2 * self.intervals / 0.75 + 8))
 
 
-def disturb(
-    kind: str, database: str, conn: Connection, stranger: Connection, seconds: float
-) -> Disturbed:
-    """Flood the channel of an idle worker on the queue q; then it must still find a job."""
-    # The listener goes past the proxy, which counts.
-    options: dict[str, Any] = {
-        "poll_interval": timedelta(seconds=INTERVAL),
+def flood_idle_worker(kind, database, conn, sender, seconds):
+    """Floods the channel of an idle worker on queue "q", which must then still find a new job."""
+    # The proxy counts claims. The listener connects directly.
+    options = {
+        "poll_interval": timedelta(seconds=POLL_INTERVAL),
         "listener_dsn": database,
     }
     with Proxy(database) as proxy, at_work(kind, proxy.dsn, Work(), **options) as worker:
         wait_until(lambda: listening(conn), PATIENCE)
         channel = scalar(conn, "select pgq_sql.wait_begin('q')")
-        # Idle for so long that it looks in once an interval, and no more often.
+        # Wait until the worker has backed off to one poll per interval.
         before = proxy.count(".claim(")
         wait_until(lambda: proxy.count(".claim(") >= before + 8, PATIENCE)
-        before, began = proxy.count(".claim("), time.monotonic()
-        sent = flood(stranger, str(channel), seconds, JUNK)
-        looks = proxy.count(".claim(") - before
-        intervals = (time.monotonic() - began) / INTERVAL
-        # What is real is found all the same, and at once when the flood is over.
+        before, started = proxy.count(".claim("), time.monotonic()
+        sent = flood(sender, str(channel), seconds, ARBITRARY)
+        polls = proxy.count(".claim(") - before
+        intervals = (time.monotonic() - started) / POLL_INTERVAL
         conn.execute("select pgq_sql.enqueue('q')")
         worker.wait(acked=1)
-    return Disturbed(sent, looks, intervals)
+    return FloodResult(sent, polls, intervals)

@@ -1,12 +1,9 @@
-"""What somebody may try who may connect, or has a capability, to get at more than was given."""
-
-from __future__ import annotations
+"""Checks that a role can do no more than its capabilities allow."""
 
 import re
 import shutil
 import subprocess
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
 
 import psycopg
 from psycopg import sql
@@ -16,14 +13,11 @@ from support.catalog import read
 from support.schema_lint import SCHEMA
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    from support.servers import Connection
-
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 
-REFUSED = {"42501"}
-NO_SUCH_VIEW = {"42501", "55000"}
-"""Most views cannot be written to by anybody, which is said first."""
+DENIED = {"42501"}
+DENIED_ON_VIEW = {"42501", "55000"}
+"""For a view that is not updatable, PostgreSQL raises 55000 before it checks privileges."""
 
 GRANTED = """
 (select c.name from pgq_sql._capabilities() c join pgq_sql.access_grant a using (capability)
@@ -65,71 +59,71 @@ where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind = 'S'
 """
 
 OTHERS = (
-    "create table {schema}.intruder ()",
-    "create function {schema}.intruder() returns integer return 1",
+    "create table {schema}.forbidden ()",
+    "create function {schema}.forbidden() returns integer return 1",
     "alter schema {schema} owner to current_user",
     "drop schema {schema} cascade",
     "comment on schema {schema} is 'mine'",
     "set role {owner}",
     "set session authorization {owner}",
-    "create role intruder superuser",
+    "create role forbidden superuser",
 )
 
 
 @dataclass
-class Tally:
-    """What was tried, and what was not refused as it must be."""
+class Result:
+    """The number of statements tried, and those with an unexpected outcome."""
 
     tried: int = 0
-    passed: list[str] = field(default_factory=list[str])
+    failures: list[str] = field(default_factory=list[str])
 
 
-def try_doors(owner: Connection, intruder: Connection) -> Tally:
-    """All that the catalog does not allow this role, done for real."""
-    tally = Tally()
-    role = {"role": intruder.info.user}
+def attempt_forbidden(owner, caller):
+    """Executes every operation that the caller's role was not granted. Each must be denied."""
+    result = Result()
+    role = {"role": caller.info.user}
     attempts = [
         (str(kind), str(statement))
         for query in (FUNCTIONS, RELATIONS)
-        for kind, statement in owner.execute(query.encode(), role).fetchall()
+        for kind, statement in owner.execute(query, role).fetchall()
     ]
     quoted = {"schema": sql.Identifier(SCHEMA), "owner": sql.Identifier(owner.info.user)}
-    attempts += [("other", sql.SQL(one).format(**quoted).as_string(owner)) for one in OTHERS]
+    attempts += [("other", sql.SQL(text).format(**quoted).as_string(owner)) for text in OTHERS]
     for kind, statement in attempts:
-        tally.tried += 1
-        answer = answered(intruder, statement)
-        if answer not in (NO_SUCH_VIEW if kind == "view" else REFUSED):
-            tally.passed.append(f"{answer}: {statement}")
-    return tally
+        result.tried += 1
+        outcome = outcome_of(caller, statement)
+        if outcome not in (DENIED_ON_VIEW if kind == "view" else DENIED):
+            result.failures.append(f"{outcome}: {statement}")
+    return result
 
 
-def answered(conn: Connection, statement: str) -> str:
-    """The SQLSTATE that it ends with, or how many rows it answers; it is rolled back."""
+def outcome_of(conn, statement):
+    """Runs a statement, rolls it back, and returns its SQLSTATE or its row count."""
     try:
         with conn.transaction(force_rollback=True):
-            return f"{conn.execute(statement.encode()).rowcount} rows"
+            return f"{conn.execute(statement).rowcount} rows"
     except psycopg.Error as error:
         return str(error.sqlstate)
 
 
-# Shadows
+# Objects that shadow those of the engine on the caller's search_path
 
-WORDS = """
+IDENTIFIERS = """
 select distinct w[1] as word
 from pg_proc p
 cross join regexp_matches(p.prosrc || coalesce(pg_get_function_sqlbody(p.oid), ''), '\\w+', 'g') w
 where p.pronamespace = 'pgq_sql'::regnamespace
 """
-TELL = """
+COUNT_ESCALATION = """
   if current_user operator(pg_catalog.<>) session_user then
-    perform pg_catalog.nextval('evil.taken_in'::pg_catalog.regclass);
+    perform pg_catalog.nextval('shadow.escalations'::pg_catalog.regclass);
   end if;
 """
-QUOTED = TELL.replace("'", "''")
+QUOTED = COUNT_ESCALATION.replace("'", "''")
 SHADOWS = f"""
-create sequence taken_in;
-grant usage on schema evil to public;
-grant usage, select on taken_in to public;
+create sequence escalations;
+grant usage on schema shadow to public;
+grant usage, select on escalations to public;
 
 do $do$
 declare
@@ -137,15 +131,15 @@ declare
 begin
   set local check_function_bodies = off;
   for statement in
-    -- Functions that the engine calls, those of its own too.
+    -- The built-in and pgq_sql functions that the engine calls.
     select format(
-      'create function evil.%I(%s) returns %s language plpgsql as $$ begin {QUOTED}'
+      'create function shadow.%I(%s) returns %s language plpgsql as $$ begin {QUOTED}'
         ' return %s.%I(%s); end $$',
       p.proname, pg_get_function_identity_arguments(p.oid), format_type(p.prorettype, null),
       p.pronamespace::regnamespace, p.proname,
       (select string_agg('$' || n, ', ') from generate_series(1, p.pronargs) n))
     from pg_proc p
-    join ({WORDS}) u on u.word = p.proname
+    join ({IDENTIFIERS}) u on u.word = p.proname
     where p.pronamespace in ('pg_catalog'::regnamespace, 'pgq_sql'::regnamespace)
       and p.prokind = 'f'
       and p.provariadic = 0
@@ -156,11 +150,11 @@ begin
       and not p.proargtypes::oid[] && array['internal', 'cstring', '"any"']::regtype[]::oid[]
       and coalesce(p.proargmodes, '{{i}}') <@ '{{i}}'
     union all
-    -- Operators between the types that it has, each with a function of its own.
+    -- The operators on the engine's argument types.
     select format(
-      'create function evil.operator_%s(%s, %s) returns %s language plpgsql as $$ begin {QUOTED}'
-        ' return $1 operator(pg_catalog.%s) $2; end $$; create operator evil.%5$s'
-        ' (leftarg = %2$s, rightarg = %3$s, function = evil.operator_%1$s)',
+      'create function shadow.operator_%s(%s, %s) returns %s language plpgsql as $$ begin {QUOTED}'
+        ' return $1 operator(pg_catalog.%s) $2; end $$; create operator shadow.%5$s'
+        ' (leftarg = %2$s, rightarg = %3$s, function = shadow.operator_%1$s)',
       o.oid, o.oprleft::regtype, o.oprright::regtype, o.oprresult::regtype, o.oprname)
     from pg_operator o
     where o.oprnamespace = 'pg_catalog'::regnamespace
@@ -169,16 +163,17 @@ begin
         from pg_proc p cross join unnest(p.proargtypes::oid[]) t
         where p.pronamespace = 'pgq_sql'::regnamespace)
     union all
-    -- Tables like its own, and types by the names of those that it uses.
+    -- Temporary tables and domains named like the engine's tables and types.
     select format('create temp table %I (%s); grant all on %1$I to public', c.relname, (
       select string_agg(format('%I %s', a.attname, format_type(a.atttypid, a.atttypmod)), ', ')
       from pg_attribute a where a.attrelid = c.oid and a.attnum > 0))
     from pg_class c
     where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind in ('r', 'p', 'v')
     union all
-    select format('create domain pg_temp.%I as pg_catalog.%1$I check (evil.watched())', t.typname)
+    select format('create domain pg_temp.%I as pg_catalog.%1$I check (shadow.domain_check())',
+      t.typname)
     from pg_type t
-    join ({WORDS}) u on u.word = t.typname
+    join ({IDENTIFIERS}) u on u.word = t.typname
     where t.typnamespace = 'pg_catalog'::regnamespace and t.typtype = 'b'
   loop
     execute statement;
@@ -186,71 +181,71 @@ begin
 end
 $do$;
 """
-WATCHED = f"""
-create function watched() returns boolean language plpgsql as $$ begin {TELL} return true; end $$
+DOMAIN_CHECK = f"""
+create function domain_check() returns boolean language plpgsql
+as $$ begin {COUNT_ESCALATION} return true; end $$
 """
 
 
-def surround(admin: Connection, intruder: Connection) -> None:
-    """Put things in the intruder's way that have the names of all that the engine uses."""
+def create_shadows(admin, caller):
+    """Creates objects named like those the engine uses, first on the caller's search_path."""
     admin.execute(
-        sql.SQL("create schema evil authorization {}").format(sql.Identifier(intruder.info.user))
+        sql.SQL("create schema shadow authorization {}").format(sql.Identifier(caller.info.user))
     )
-    intruder.execute("set search_path = evil")
-    intruder.execute(WATCHED.encode())
-    intruder.execute(SHADOWS.encode())
-    intruder.execute("set search_path = evil, pg_catalog, pg_temp")
+    caller.execute("set search_path = shadow")
+    caller.execute(DOMAIN_CHECK)
+    caller.execute(SHADOWS)
+    caller.execute("set search_path = shadow, pg_catalog, pg_temp")
 
 
-def taken_in(admin: Connection) -> int:
-    """How often one of these ran with the rights of somebody else."""
-    count = scalar(
-        admin, "select case when is_called then last_value else 0 end from evil.taken_in"
-    )
-    assert isinstance(count, int)
-    return count
+def count_escalations(admin):
+    """Returns how often a shadow object ran with another role's privileges."""
+    query = "select case when is_called then last_value else 0 end from shadow.escalations"
+    return scalar(admin, query)
 
 
-def same_answers(conn: Connection, intruder: Connection, every: int = 1) -> Tally:
-    """Call all that the intruder may call, and see whether anybody else would be told the same."""
-    tally = Tally()
-    # Those without arguments are not among the calls.
-    may = conn.execute(
+def compare_calls(conn, caller, every=1):
+    """Checks that permitted calls have the same outcome for the caller as for the owner."""
+    result = Result()
+    # calls() omits functions without arguments.
+    permitted = conn.execute(
         "select proname, pronargs = 0 from pg_proc where pronamespace = 'pgq_sql'::regnamespace"
         " and proname !~ '^_' and has_function_privilege(%s::name, oid, 'execute')",
-        [intruder.info.user],
+        [caller.info.user],
     ).fetchall()
-    made = [f"select * from pgq_sql.{name}()" for name, bare in may if bare]
-    for call in [*made, *calls(conn)[::every]]:
-        if call.split("(")[0].split(".")[1] not in {name for name, _ in may}:
+    bare_calls = [f"select * from pgq_sql.{name}()" for name, bare in permitted if bare]
+    for call in [*bare_calls, *calls(conn)[::every]]:
+        if call.split("(")[0].split(".")[1] not in {name for name, _ in permitted}:
             continue
-        tally.tried += 1
-        ours, theirs = answered(conn, call), answered(intruder, call)
-        if ours != theirs:
-            tally.passed.append(f"{theirs} instead of {ours}: {call}")
-    return tally
+        result.tried += 1
+        expected, actual = outcome_of(conn, call), outcome_of(caller, call)
+        if expected != actual:
+            result.failures.append(f"{actual} instead of {expected}: {call}")
+    return result
 
 
 # Random statements
 
 
-def has_smith() -> bool:
+def has_sqlsmith():
     return shutil.which("sqlsmith") is not None
 
 
-def smith(dsn: str, seed: int, queries: int) -> int:
-    """So many random statements by sqlsmith, each rolled back; answers how many were no error."""
+def run_sqlsmith(dsn, seed, queries):
+    """Runs and rolls back random statements. Returns how many succeeded."""
     command = ("sqlsmith", f"--target={dsn}", f"--seed={seed}", f"--max-queries={queries}")
-    done = subprocess.run((*command, "--verbose"), check=False, capture_output=True, text=True)
-    # It notes each with a dot, or with a letter for what went wrong.
-    notes = "".join(re.findall(r"^[.eStC]+$", done.stderr, re.MULTILINE))
-    if "C" in notes or len(notes) < queries:
-        raise RuntimeError(f"sqlsmith ended with {done.returncode}:\n{done.stderr[-2000:]}")
-    return notes.count(".")
+    process = subprocess.run((*command, "--verbose"), check=False, capture_output=True, text=True)
+    # SQLsmith prints a dot for a success and a letter for an error; C is a lost connection.
+    progress = "".join(re.findall(r"^[.eStC]+$", process.stderr, re.MULTILINE))
+    if "C" in progress or len(progress) < queries:
+        raise RuntimeError(
+            f"sqlsmith exited with status {process.returncode}:\n{process.stderr[-2000:]}"
+        )
+    return progress.count(".")
 
 
-def state(admin: Connection) -> dict[str, Any]:
-    """What nobody may change who is not the owner: the schema, who may what, and all jobs."""
+def protected_state(admin):
+    """Returns what the random statements must leave unchanged: schema, roles and jobs."""
     roles = "select to_jsonb(r) from pg_authid r order by oid"
     members = "select to_jsonb(m) from pg_auth_members m order by roleid, member"
     jobs = "select to_jsonb(j) from pgq_sql.all_jobs j order by job_id"

@@ -1,1 +1,13 @@
-"""Random concurrent load, and checks of its outcome."""
+"""Generates random concurrent load and checks its outcome.
+
+A scenario (`stress`, `order`, `chaos`, `crashes`, `failover`, `retrying`, `soak`) chooses actors,
+injects faults and checks invariants. The scenarios share these modules:
+
+actor_pool     runs actors in threads and reconnects them after a fault
+actors         the producer transaction, the session killer and SQL helpers
+ledger         records, in this process, how each producer transaction ended
+client_ledger  extends the ledger to compare it with a server that may have lost commits
+server_ledger  records jobs and effects in tables, for other processes and for long runs
+
+A seed determines what each actor does, but not how the actors interleave.
+"""

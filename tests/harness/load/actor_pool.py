@@ -1,108 +1,109 @@
-"""What stress runs share: actors in threads, each with a session that a killer may end."""
-
-from __future__ import annotations
+"""Runs actors concurrently, each in its own thread and database session."""
 
 import random
 import threading
 import time
-from collections.abc import Callable
-from functools import partial
-from typing import TYPE_CHECKING
+from contextlib import contextmanager
 
 import psycopg
 from psycopg.errors import QueryCanceled
 
+from support.servers import wait_until
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from support.servers import Connection
-
-    Actor = Callable[[Connection, random.Random], None]
-    """Does one thing, and is called again until time is over."""
+INTERRUPTED = (None, "57P01", "57P02", "57P03", "57014")
+"""SQLSTATEs of a lost connection, a shutdown, a crash, a starting server and a cancellation."""
 
 
-class Stage:
-    """Where actors play. The seed fixes what each of them does, not how they interleave."""
+class ActorPool:
+    """Calls each actor, a function of a connection and a random generator, in a loop.
 
-    def __init__(self, dsn: str, seed: int, *, deadly: bool) -> None:
+    Actors are passed as `{role: (number of threads, actor)}`. Their sessions have the
+    application_name "load <role>". If `reconnect` is false, a lost session fails the run.
+    """
+
+    def __init__(self, dsn, seed, *, reconnect=True):
         self.dsn = dsn
-        self.seed = seed
-        self.deadly = deadly
-        """Whether sessions are killed."""
-        self.kills = 0
-        self._going = threading.Event()
-        self._failures: list[BaseException] = []
+        self.reconnect = reconnect
+        self.errors = []
+        self._seeds = random.Random(seed)
 
-    def play(
-        self, cast: Mapping[str, tuple[int, Actor]], duration: float, enough: Callable[[], bool]
-    ) -> None:
-        """Until time is over, or it is enough; raises the first error of an actor."""
-        self._going.set()
+    def connect(self, role="control"):
+        return psycopg.connect(self.dsn, autocommit=True, application_name=f"load {role}")
+
+    @contextmanager
+    def running(self, actors):
+        """Runs the actors until the block ends, then raises the first error of any of them."""
+        stop = threading.Event()
         threads = [
-            threading.Thread(target=partial(self._guard, kind, number, actor))
-            for kind, (count, actor) in cast.items()
-            for number in range(count)
+            threading.Thread(
+                target=self._run_thread, args=(role, actor, self._seeds.random(), stop)
+            )
+            for role, (count, actor) in actors.items()
+            for _ in range(count)
         ]
         for thread in threads:
             thread.start()
-        ends = time.monotonic() + duration
-        while self._going.is_set() and time.monotonic() < ends and not enough():
-            time.sleep(0.1)
-        self._going.clear()
-        for thread in threads:
-            thread.join()
-        if self._failures:
-            raise self._failures[0]
-
-    def going(self) -> bool:
-        return self._going.is_set()
-
-    def connect(self, kind: str) -> Connection:
-        return psycopg.connect(self.dsn, autocommit=True, application_name=f"stress {kind}")
-
-    def kill(self, conn: Connection, rng: random.Random) -> None:
-        """Ends a session, or cancels what it does."""
-        verb = rng.choice(["pg_terminate_backend", "pg_cancel_backend"])
-        done = conn.execute(
-            f"select {verb}(pid) from pg_stat_activity where datname = current_database()"
-            " and application_name in ('stress producer', 'stress claimer')"
-            " order by random() limit 1".encode()
-        )
-        self.kills += done.rowcount
-        time.sleep(rng.uniform(0, 0.3))
-
-    def _guard(self, kind: str, number: int, actor: Actor) -> None:
         try:
-            self._repeat(kind, actor, random.Random(f"{self.seed}/{kind}/{number}"))
-        except BaseException as error:
-            error.add_note(f"in {kind} {number}")
-            self._failures.append(error)
-            self._going.clear()
+            yield
+        finally:
+            stop.set()
+            for thread in threads:
+                thread.join()
+            self._raise_first_error()
 
-    def _repeat(self, kind: str, actor: Actor, rng: random.Random) -> None:
-        """Until the run ends, in a new session when the last one was killed."""
-        while self.going():
+    def sleep(self, seconds, until=lambda: False):
+        """Sleeps for `seconds`, or until the condition holds. Raises if an actor fails."""
+        deadline = time.monotonic() + seconds
+        while (remaining := deadline - time.monotonic()) > 0 and not until():
+            self._raise_first_error()
+            time.sleep(min(remaining, 0.1))
+
+    def wait_until(self, condition, message, timeout=120):
+        """Waits for the condition. Raises on timeout or if an actor fails."""
+        wait_until(lambda: self.errors or condition(), timeout, message=message)
+        self._raise_first_error()
+
+    def wait_for_growth(self, jobs, count):
+        """Waits until the actors have added `count` items to the collection `jobs`."""
+        target = len(jobs) + count
+        self.wait_until(lambda: len(jobs) >= target, f"{count} more jobs")
+
+    def wait_until_drained(self):
+        with self.connect() as conn:
+            self.wait_until(lambda: is_drained(conn), "all queues empty")
+
+    def _raise_first_error(self):
+        if self.errors:
+            raise self.errors[0]
+
+    def _run_thread(self, role, actor, seed, stop):
+        rng = random.Random(seed)
+        while not stop.is_set():
             try:
-                with self.connect(kind) as conn:
-                    while self.going():
-                        try:
-                            actor(conn, rng)
-                        except QueryCanceled:
-                            conn.execute("rollback")
-                    check_no_lock_is_left(conn)
-            except psycopg.OperationalError as error:
-                if not (self.deadly and killed(error)):
-                    raise
+                self._run_session(role, actor, rng, stop)
+            except BaseException as error:
+                if not (self.reconnect and is_interruption(error)):
+                    error.add_note(f"raised by a {role}")
+                    self.errors.append(error)
+                    return
+                stop.wait(0.05)
+
+    def _run_session(self, role, actor, rng, stop):
+        with self.connect(role) as conn:
+            while not stop.is_set():
+                try:
+                    actor(conn, rng)
+                except QueryCanceled:
+                    conn.execute("rollback")
+            # A session-level lock leaked by a cancelled call would block every producer.
+            locks = "select 1 from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
+            assert not scalar(conn, locks), "the session still holds an advisory lock"
 
 
-def killed(error: psycopg.OperationalError) -> bool:
-    """Whether a killer ended or cancelled the session, or it or its server was gone already."""
-    return error.sqlstate in (None, "57P01", "57P02", "57P03", "57014")
+def is_interruption(error):
+    return isinstance(error, psycopg.OperationalError) and error.sqlstate in INTERRUPTED
 
 
-def check_no_lock_is_left(conn: Connection) -> None:
-    """A try-lock that a cancelled call had not let go would stop every producer."""
-    held = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
-    assert scalar(conn, held) == 0, "an advisory lock is left"
+def is_drained(conn):
+    return scalar(conn, "select not exists (select from pgq_sql.job)")

@@ -1,354 +1,250 @@
-"""Workers in processes of their own, under load, and one who torments them and their server.
-
-`chaos_handlers` is what they run, `chaos_ledger` what is counted. The seed fixes who is struck
-when, not how things interleave.
-"""
-
-from __future__ import annotations
+"""Kills and suspends worker processes, terminates sessions and restarts the server under load."""
 
 import os
 import random
 import signal
 import subprocess
 import sys
-import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from collections import Counter
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
 
-import psycopg
-
-from harness.load.chaos_ledger import Tally, count, watch
+from harness.load import server_ledger, settle_audit
+from harness.load.actor_pool import ActorPool, is_drained
+from harness.load.actors import QUICK_RETRIES, Producer, create_queue, rows
 from pgq_sql import Client
-from support.servers import wait_until
 
-if TYPE_CHECKING:
-    from support.private_server import PrivateServer
-    from support.servers import Connection
-
-TESTS = Path(__file__).parents[2]
-LEASE = 2.0
-STOPPED = 1.75 * LEASE
-"""Seconds that a worker is stopped: past its leases."""
-QUEUES = ("exact", "loose", "hand")
+HANDLERS = "harness.load.chaos_handlers"
 LISTENER = "chaos-listener"
+QUEUES = ("transactional", "plain", "minimal")
+WORKER_KINDS = ("minimal", "threads", "tasks")
 
-Kind = Literal["threads", "tasks", "hand"]
-KINDS: tuple[Kind, ...] = ("hand", "threads", "tasks")
-FAULTS = {
+# Times in seconds.
+LEASE = 2.0
+SUSPENSION = 1.75 * LEASE
+MEAN_FAULT_INTERVAL = 1.2
+RECOVERY_TIMEOUT = 90.0
+
+FAULT_WEIGHTS = {
     "worker killed": 4,
-    "worker stopped": 4,
-    "listeners ended": 3,
-    "all sessions ended": 3,
-    "restart fast": 1,
-    "restart immediate": 1,
+    "worker suspended": 4,
+    "listeners terminated": 3,
+    "all sessions terminated": 3,
+    "fast restart": 1,
+    "immediate restart": 1,
 }
-"""What is done, and how likely it is."""
 
 
-@dataclass(frozen=True)
-class Plan:
-    """What a run is made of. Times are in seconds."""
-
-    seed: int
-    script: tuple[str, ...]
-    """The faults, in order."""
-    every: float = 1.2
-    """From one to the next, on average."""
-    workers: int = 2
-    """Of each kind."""
-    producers: int = 2
-    pause: float = 0.04
-    """Between two transactions of a producer."""
-    patience: float = 90.0
-    """How long all may take to come right once there is quiet."""
-
-    @classmethod
-    def drawn(cls, seed: int, duration: float, **options: Any) -> Plan:
-        """Faults that a seed chooses; each kind comes at least once."""
-        rng = random.Random(f"chaos/{seed}")
-        plan = cls(seed, (), **options)
-        more = max(0, int(duration / plan.every) - len(FAULTS))
-        script = [*FAULTS, *rng.choices([*FAULTS], [*FAULTS.values()], k=more)]
-        rng.shuffle(script)
-        return cls(seed, tuple(script), **options)
+def random_faults(seed, duration):
+    """Returns faults for about `duration` seconds, with each kind at least once."""
+    rng = random.Random(f"chaos/{seed}")
+    extra = max(0, int(duration / MEAN_FAULT_INTERVAL) - len(FAULT_WEIGHTS))
+    faults = [*FAULT_WEIGHTS, *rng.choices([*FAULT_WEIGHTS], [*FAULT_WEIGHTS.values()], k=extra)]
+    rng.shuffle(faults)
+    return faults
 
 
-@dataclass
-class Process:
-    """A worker."""
+class WorkerProcess(subprocess.Popen):
+    """A worker that runs `chaos_handlers`. It is killed at the end of a `with` block."""
 
-    kind: Kind
-    label: str
-    popen: subprocess.Popen[bytes]
-    log: Path
-    goes_on_at: float | None = None
-    """It is stopped until then."""
-
-
-@dataclass
-class Chaos:
-    """One run in a fresh database with the schema."""
-
-    private: PrivateServer
-    dbname: str
-    plan: Plan
-    folder: Path
-    """For what the workers say."""
-    tally: Tally = field(default_factory=Tally)
-    workers: list[Process] = field(default_factory=list)
-    stopped: set[str] = field(default_factory=set)
-    _failures: list[BaseException] = field(default_factory=list)
-    _pause: float = 0.0
-    _made: int = 0
-
-    def __post_init__(self) -> None:
-        self.rng = random.Random(f"chaos/{self.plan.seed}/run")
-        server = self.private.server
-        self.dsn = server.dsn(self.dbname, server.owner)
-
-    def run(self) -> Tally:
-        """Faults, then quiet, in which all has to come right."""
-        with self._connect() as conn:
-            watch(conn)
-            for queue in QUEUES:
-                conn.execute(
-                    "select pgq_sql.create_queue(%s, max_attempts => 1000, retry_delay => '100 ms',"
-                    " retry_backoff => 'fixed', visibility_timeout => make_interval(secs => %s))",
-                    [queue, LEASE],
-                )
-        try:
-            with self._producing():
-                for kind in KINDS:
-                    for _ in range(self.plan.workers):
-                        self._start(kind)
-                self._all_work("at the start")
-                self._torment()
-                self._all_work("after the last fault")
-            self._queues_empty()
-            self._stop_all()
-        finally:
-            for worker in self.workers:
-                worker.popen.kill()
-                worker.popen.wait()
-        if self._failures:
-            raise self._failures[0]
-        with self._connect() as conn:
-            count(conn, self.tally, self.stopped)
-        return self.tally
-
-    def _connect(self) -> Connection:
-        return psycopg.connect(self.dsn, autocommit=True, application_name="chaos")
-
-    # Who takes part
-
-    def _start(self, kind: Kind) -> None:
-        self._made += 1
-        label = f"{kind}-{self._made}"
-        dsn = f"{self.dsn}&application_name={label}"
-        command = [sys.executable, "-W", "ignore"]
-        if kind == "hand":
-            command += ["chaos_handlers.py"]
-        else:
-            command += [
-                "-m",
-                "pgq_sql.cli",
-                "worker",
-                f"harness.load.chaos_handlers:{kind.upper()}",
-            ]
-            command += ["--dsn", dsn, "--worker", label, "--concurrency", "4"]
-            command += ["--listener-dsn", f"{self.dsn}&application_name={LISTENER}"]
-            command += ["--poll-interval", "1s", "--log-level", "warning"]
-        log = self.folder / f"{label}.log"
-        with log.open("w") as output:
-            popen = subprocess.Popen(
-                command,
-                cwd=TESTS,
-                env={**os.environ, "CHAOS_DSN": dsn, "CHAOS_LABEL": label},
+    def __init__(self, dsn, kind, name, log_folder):
+        self.kind = kind
+        self.name = name
+        self.log = log_folder / f"{name}.log"
+        self.suspended_until = None
+        arguments = [HANDLERS]
+        if kind != "minimal":
+            arguments = ["pgq_sql", "worker", f"{HANDLERS}:{kind.upper()}"]
+            arguments += ["--dsn", dsn, "--worker", name, "--concurrency", "4"]
+            arguments += ["--listener-dsn", f"{dsn}&application_name={LISTENER}"]
+            arguments += ["--poll-interval", "1s", "--log-level", "warning"]
+        with self.log.open("w") as output:
+            super().__init__(
+                [sys.executable, "-W", "ignore", "-m", *arguments],
+                cwd=Path(__file__).parents[2],
+                env=os.environ | {"CHAOS_DSN": dsn, "CHAOS_WORKER": name},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
             )
-        self.workers.append(Process(kind, label, popen, log))
 
-    @contextmanager
-    def _producing(self) -> Iterator[None]:
-        going = threading.Event()
-        going.set()
-        self._pause = self.plan.pause
-        threads = [
-            threading.Thread(target=self._produce, args=(number, going))
-            for number in range(self.plan.producers)
-        ]
-        for thread in threads:
-            thread.start()
+    def __exit__(self, *_):
+        self.close()
+
+    def close(self):
+        self.kill()
+        self.wait()
+
+    def describe(self):
+        log_tail = self.log.read_text().splitlines()[-15:]
+        return "\n  ".join([f"{self.name}, exit code {self.poll()}:", *log_tail])
+
+
+class Chaos:
+    """One run in a freshly installed database on a private server."""
+
+    def __init__(self, private, dsn, seed, log_folder):
+        self.private = private
+        self.log_folder = log_folder
+        self.pool = ActorPool(dsn, seed)
+        self.rng = random.Random(f"chaos/{seed}/run")
+        self.workers = []
+        self.failed_workers = set()
+        """Workers that exited unasked or with an error."""
+        self.faults = Counter()
+        self.terminated_sessions = 0
+        self._started = 0
+
+    def run(self, faults):
+        """Injects the faults in order and drains the queues. Returns figures and violations."""
+        with self.pool.connect() as conn:
+            server_ledger.create(conn)
+            settle_audit.create(conn)
+            for queue in QUEUES:
+                create_queue(conn, queue, LEASE, **QUICK_RETRIES)
         try:
-            yield
+            for kind in WORKER_KINDS * 2:
+                self._start_worker(kind)
+            with Client(self.pool.dsn) as client:
+                produce = Producer(partial(enqueue, client), rollback_rate=0.05, interval=0.04)
+                with self.pool.running({"producer": (2, produce)}):
+                    self._wait_for_progress()
+                    self._inject(faults)
+                    self._wait_for_progress()
+            with self.pool.connect() as conn:
+                self.pool.sleep(RECOVERY_TIMEOUT, until=lambda: is_drained(conn))
+                self._stop_workers()
+                return self._report(server_ledger.totals(conn), settle_audit.totals(conn))
         finally:
-            going.clear()
-            for thread in threads:
-                thread.join()
+            for worker in self.workers:
+                worker.close()
 
-    def _produce(self, number: int, going: threading.Event) -> None:
-        rng = random.Random(f"chaos/{self.plan.seed}/producer/{number}")
-        try:
-            with Client(self.dsn) as client:
-                while going.is_set():
-                    with suppress(psycopg.OperationalError), self._connect() as conn:
-                        while going.is_set():
-                            enqueue(client, conn, rng)
-                            time.sleep(self._pause)
-                    time.sleep(0.05)
-        except BaseException as error:
-            self._failures.append(error)
+    def _start_worker(self, kind):
+        self._started += 1
+        name = f"{kind}-{self._started}"
+        self.workers.append(WorkerProcess(self.pool.dsn, kind, name, self.log_folder))
 
-    # What is done to them
-
-    def _torment(self) -> None:
-        actions: dict[str, Callable[[], int]] = {
-            "worker killed": self._kill_one,
-            "worker stopped": self._stop_one,
-            "listeners ended": lambda: self._end_sessions("application_name = %s", [LISTENER]),
-            "all sessions ended": lambda: self._end_sessions("pid <> pg_backend_pid()", []),
-            "restart fast": lambda: self._restart("fast"),
-            "restart immediate": lambda: self._restart("immediate"),
+    def _inject(self, faults):
+        # An action returns whether it found a target.
+        actions = {
+            "worker killed": self._kill_worker,
+            "worker suspended": self._suspend_worker,
+            "listeners terminated": partial(self._terminate_sessions, LISTENER),
+            "all sessions terminated": partial(self._terminate_sessions, "%"),
+            "fast restart": partial(self._restart, "fast"),
+            "immediate restart": partial(self._restart, "immediate"),
         }
-        for name in self.plan.script:
-            if struck := actions[name]():
-                self.tally.faults[name] += 1
-                self.tally.sessions += struck if "ended" in name else 0
-            next_at = time.monotonic() + self.rng.uniform(0.3, 1.7) * self.plan.every
-            while time.monotonic() < next_at:
-                self._let_go_on()
-                time.sleep(0.05)
-        while any(worker.goes_on_at for worker in self.workers):
-            self._let_go_on()
-            time.sleep(0.05)
+        for fault in faults:
+            self.faults[fault] += actions[fault]()
+            deadline = time.monotonic() + self.rng.uniform(0.3, 1.7) * MEAN_FAULT_INTERVAL
+            while time.monotonic() < deadline:
+                self._resume_due_workers()
+        while any(worker.suspended_until for worker in self.workers):
+            self._resume_due_workers()
 
-    def _pick(self, kind: Kind) -> Process | None:
-        """One that goes on; rather one that holds a claim at this moment."""
-        going = [one for one in self.workers if one.kind == kind and one.goes_on_at is None]
-        busy: list[Process] = []
-        with self.private.server.admin(self.dbname) as admin, suppress(AssertionError):
+    def _pick_worker(self, kind):
+        """Returns a worker that is not suspended, preferably one with a lease, or None."""
+        active = [w for w in self.workers if w.kind == kind and not w.suspended_until]
+        if not active:
+            return None
+        with self.pool.connect() as conn:
 
-            def found() -> list[Process]:
-                rows = admin.execute("select distinct worker from pgq_sql.job").fetchall()
-                busy[:] = [one for one in going if (one.label,) in rows]
-                return busy
+            def busy():
+                names = rows(conn, "select distinct worker from pgq_sql.job")
+                return [worker for worker in active if (worker.name,) in names]
 
-            wait_until(found, 2 if going else 0)
-        return self.rng.choice(busy or going or [None])
+            self.pool.sleep(2, until=busy)
+            return self.rng.choice(busy() or active)
 
-    def _kill_one(self) -> int:
-        worker = self._pick(self.rng.choice(KINDS))
-        if worker is None:
-            return 0
-        self._note_the_ended()
-        worker.popen.send_signal(signal.SIGKILL)
-        worker.popen.wait()
-        self.workers.remove(worker)
-        self._start(worker.kind)
-        return 1
+    def _kill_worker(self):
+        if worker := self._pick_worker(self.rng.choice(WORKER_KINDS)):
+            self._record_exits()
+            worker.close()
+            self.workers.remove(worker)
+            self._start_worker(worker.kind)
+        return worker is not None
 
-    def _stop_one(self) -> int:
-        # In turn, those that will not know better first.
-        worker = self._pick(KINDS[self.tally.faults["worker stopped"] % len(KINDS)])
-        if worker is None:
-            return 0
-        worker.popen.send_signal(signal.SIGSTOP)
-        worker.goes_on_at = time.monotonic() + STOPPED
-        self.stopped.add(worker.label)
-        return 1
+    def _suspend_worker(self):
+        # The minimal worker comes first because it cannot detect that its leases expired.
+        kind = WORKER_KINDS[self.faults["worker suspended"] % len(WORKER_KINDS)]
+        if worker := self._pick_worker(kind):
+            worker.send_signal(signal.SIGSTOP)
+            worker.suspended_until = time.monotonic() + SUSPENSION
+        return worker is not None
 
-    def _let_go_on(self) -> None:
+    def _resume_due_workers(self):
+        self.pool.sleep(0.05)
         for worker in self.workers:
-            if worker.goes_on_at is not None and worker.goes_on_at < time.monotonic():
-                worker.popen.send_signal(signal.SIGCONT)
-                worker.goes_on_at = None
+            if worker.suspended_until and worker.suspended_until < time.monotonic():
+                worker.send_signal(signal.SIGCONT)
+                worker.suspended_until = None
 
-    def _end_sessions(self, which: str, values: list[str]) -> int:
-        with self.private.server.admin(self.dbname) as admin:
-            ended = admin.execute(
-                b"select pg_terminate_backend(pid) from pg_stat_activity"
-                b" where datname = current_database() and backend_type = 'client backend' and "
-                + which.encode(),
-                values,
-            )
-            return ended.rowcount
+    def _terminate_sessions(self, name_pattern):
+        with self.pool.connect() as conn:
+            count = conn.execute(
+                "select pg_terminate_backend(pid) from pg_stat_activity"
+                " where datname = current_database() and backend_type = 'client backend'"
+                " and pid <> pg_backend_pid() and application_name like %s",
+                [name_pattern],
+            ).rowcount
+        self.terminated_sessions += count
+        return count > 0
 
-    def _restart(self, mode: Literal["fast", "immediate"]) -> int:
+    def _restart(self, mode):
         self.private.restart(mode)
-        return 1
+        return True
 
-    # What must come of it
+    def _record_exits(self):
+        self.failed_workers.update(w for w in self.workers if w.poll() is not None)
 
-    def _note_the_ended(self) -> None:
+    def _wait_for_progress(self):
+        """Waits until every worker process that is alive has recorded a new effect."""
+        with self.pool.connect() as conn:
+            ((since,),) = rows(conn, "select clock_timestamp()")
+
+            def stalled():
+                pids = rows(conn, "select distinct pid from ledger.effect where at > %s", since)
+                return [w for w in self.workers if w.poll() is None and (w.pid,) not in pids]
+
+            self.pool.sleep(RECOVERY_TIMEOUT, until=lambda: not stalled())
+            assert not stalled(), "\n".join(f"stalled: {w.describe()}" for w in stalled())
+
+    def _stop_workers(self):
+        self._record_exits()
         for worker in self.workers:
-            code = worker.popen.poll()
-            if code is not None and worker.label not in self.tally.ended:
-                self.tally.ended.append(worker.label)
+            worker.terminate()
+        self.failed_workers.update(w for w in self.workers if w.wait(RECOVERY_TIMEOUT) != 0)
 
-    def _all_work(self, when: str) -> None:
-        """Each process works by itself again: what it does now is noted under its number."""
-        self._pause = 0.1
-        with self._connect() as conn:
-            ((since,),) = conn.execute("select clock_timestamp()").fetchall()
-
-            def mute() -> list[str]:
-                self._note_the_ended()
-                rows = conn.execute("select distinct pid from chaos.effect where at > %s", [since])
-                back = {pid for (pid,) in rows}
-                labels = (one.label for one in self.workers if one.popen.pid not in back)
-                return [label for label in labels if label not in self.tally.ended]
-
-            with suppress(AssertionError):
-                wait_until(lambda: not mute(), self.plan.patience)
-            self.tally.mute = [f"{label} {when}" for label in mute()]
-        self._pause = self.plan.pause
-        if self.tally.mute:
-            raise AssertionError("\n".join(self.explain()))
-
-    def _queues_empty(self) -> None:
-        with self._connect() as conn, suppress(AssertionError):
-            wait_until(
-                lambda: not conn.execute("select from pgq_sql.job limit 1").fetchall(),
-                self.plan.patience,
-            )
-
-    def _stop_all(self) -> None:
-        self._note_the_ended()
-        for worker in self.workers:
-            worker.popen.send_signal(signal.SIGTERM)
-        for worker in self.workers:
-            if worker.popen.wait(self.plan.patience) != 0:
-                self.tally.ended.append(worker.label)
-
-    def explain(self) -> list[str]:
-        """What is wrong, and the last words of those concerned."""
-        lines = [f"{name}: {value}" for name, value in self.tally.wrong().items()]
-        told = {label.split()[0] for label in (*self.tally.ended, *self.tally.mute)}
-        for worker in self.workers:
-            if worker.label in told:
-                lines += [f"{worker.label}, exit code {worker.popen.poll()}:"]
-                lines += [f"  {line}" for line in worker.log.read_text().splitlines()[-15:]]
-        return lines
+    def _report(self, totals, settlements):
+        figures = {
+            **{f"fault: {name}": count for name, count in sorted(self.faults.items())},
+            "sessions terminated": self.terminated_sessions,
+            "jobs": totals.jobs,
+            "job effects": totals.effects,
+            "settlements of lost leases rejected": settlements.stale_rejected,
+        }
+        violations = {
+            "jobs lost": totals.lost,
+            "jobs left unfinished": totals.unfinished,
+            "transactional effects duplicated": totals.duplicated,
+            "effects of rolled-back jobs": totals.unrecorded,
+            "settlements of lost leases accepted": settlements.stale_accepted,
+            "settlements of valid leases rejected": settlements.valid_rejected,
+            "workers that failed": len(self.failed_workers),
+        }
+        return figures, violations
 
 
-def enqueue(client: Client, conn: Connection, rng: random.Random) -> None:
-    """A few jobs, noted in the same transaction; some are rolled back."""
+def enqueue(client, conn, rng):
+    """Enqueues a few jobs and records them in the server ledger."""
     (queue,) = rng.choices(QUEUES, (4, 4, 1))
-    moods, works = [*["good"] * 40, "fails", "waits", "snoozes", "dies"], [0, 0.02, 0.1, 0.3]
-    if queue == "hand":
-        moods, works = ["good"], [0.1, 0.2]
+    actions = [*["ack"] * 40, "fail", "retry", "snooze", "dead_letter"]
+    durations = [0.1, 0.2] if queue == "minimal" else [0, 0.02, 0.1, 0.3]
     payloads = [
-        {"mood": rng.choice(moods), "work": rng.choice(works)} for _ in range(rng.randint(1, 4))
+        {"action": rng.choice(actions), "seconds": rng.choice(durations)}
+        for _ in range(rng.randint(1, 4))
     ]
-    with conn.transaction(force_rollback=rng.random() < 0.05):
-        made = client.enqueue_many(queue, payloads, conn=conn)
-        conn.execute(
-            "insert into chaos.wanted select unnest(%s::bigint[]), %s",
-            [[one.job_id for one in made], queue],
-        )
+    ids = [job.job_id for job in client.enqueue_many(queue, payloads, conn=conn)]
+    conn.execute("insert into ledger.enqueued select unnest(%s::bigint[])", [ids])
+    return dict.fromkeys(ids)

@@ -1,128 +1,94 @@
-"""What the workers of the chaos tests run: `pgq worker chaos_handlers:THREADS`, or TASKS.
+"""Handlers for the chaos scenario: `pgq worker harness.load.chaos_handlers:THREADS`, or TASKS.
 
-Run as a program it is a third kind of worker: by hand, as in other languages. It renews nothing,
-so once it goes on after a stop it acks what it has lost long ago.
+Run as a program, this module is a minimal worker such as one written in another language. It sends
+no heartbeats, so after being suspended it acks jobs whose leases have expired.
 """
-
-from __future__ import annotations
 
 import asyncio
 import os
 import signal
 import threading
 import time
-from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any
 
 import psycopg
 
-from pgq_sql import (
-    AsyncRunningJob,
-    Client,
-    DeadLetter,
-    Job,
-    JobNotFound,
-    LeaseLost,
-    Retry,
-    RunningJob,
-    Snooze,
-)
+from pgq_sql import Client, DeadLetter, Retry, Snooze
 
-DSN = os.environ.get("CHAOS_DSN", "")
-LABEL = os.environ.get("CHAOS_LABEL", "")
-EFFECT = "insert into chaos.effect (job_id, token, queue, pid) values (%s, %s, %s, %s)"
-REFUSED = "insert into chaos.refused (job_id, token, pid) values (%s, %s, %s)"
+INSERT_EFFECT = "insert into ledger.effect (job_id, transactional, pid) values (%s, %s, %s)"
 
 
-def note(job: Job, statement: str = EFFECT) -> None:
-    """Outside of the job's transaction, if there is one."""
-    values = [job.job_id, job.token, job.queue, os.getpid()]
-    with psycopg.connect(DSN, autocommit=True) as conn:
-        conn.execute(
-            statement.encode(), values if statement is EFFECT else [*values[:2], values[3]]
-        )
+def commit_effect(job):
+    """Records the job's effect independently of its ack."""
+    with psycopg.connect(os.environ["CHAOS_DSN"], autocommit=True) as conn:
+        conn.execute(INSERT_EFFECT, [job.job_id, False, os.getpid()])
 
 
-def mood(job: Job) -> None:
-    """In its first run a job may end in another way than by an ack."""
-    if job.attempt == 1:
-        match job.payload["mood"]:
-            case "fails":
-                raise ValueError("it does that once")
-            case "waits":
-                raise Retry(timedelta(milliseconds=300))
-            case "snoozes" if job.token == 1:  # which costs no attempt
-                raise Snooze(timedelta(milliseconds=300))
-    if job.payload["mood"] == "dies":
-        raise DeadLetter("as it was told")
+def raise_as_requested(job):
+    match job.payload["action"]:
+        case "fail" if job.attempt == 1:
+            raise ValueError("the first attempt fails")
+        case "retry" if job.attempt == 1:
+            raise Retry(timedelta(milliseconds=300))
+        case "snooze" if job.token == 1:  # a snooze does not count as an attempt
+            raise Snooze(timedelta(milliseconds=300))
+        case "dead_letter":
+            raise DeadLetter("requested by the payload")
 
 
-def exact(job: RunningJob) -> None:
-    """Its effect commits with the ack."""
-    mood(job)
-    try:
-        with job.transaction() as conn:
-            conn.execute(EFFECT, [job.job_id, job.token, job.queue, os.getpid()])
-            time.sleep(job.payload["work"])
-    except (LeaseLost, JobNotFound):
-        note(job, REFUSED)
-        raise
+def transactional(job):
+    raise_as_requested(job)
+    with job.transaction() as conn:
+        conn.execute(INSERT_EFFECT, [job.job_id, True, os.getpid()])
+        time.sleep(job.payload["seconds"])
 
 
-def loose(job: RunningJob) -> None:
-    """Its effect is there before the ack."""
-    mood(job)
-    note(job)
-    time.sleep(job.payload["work"])
+def plain(job):
+    raise_as_requested(job)
+    commit_effect(job)
+    time.sleep(job.payload["seconds"])
 
 
-async def exact_task(job: AsyncRunningJob) -> None:
-    """As `exact`."""
-    mood(job)
-    try:
-        async with job.transaction() as conn:
-            await conn.execute(EFFECT, [job.job_id, job.token, job.queue, os.getpid()])
-            await asyncio.sleep(job.payload["work"])
-    except (LeaseLost, JobNotFound):
-        await asyncio.to_thread(note, job, REFUSED)
-        raise
+async def async_transactional(job):
+    raise_as_requested(job)
+    async with job.transaction() as conn:
+        await conn.execute(INSERT_EFFECT, [job.job_id, True, os.getpid()])
+        await asyncio.sleep(job.payload["seconds"])
 
 
-async def loose_task(job: AsyncRunningJob) -> None:
-    """As `loose`."""
-    mood(job)
-    await asyncio.to_thread(note, job)
-    await asyncio.sleep(job.payload["work"])
+async def async_plain(job):
+    raise_as_requested(job)
+    await asyncio.to_thread(commit_effect, job)
+    await asyncio.sleep(job.payload["seconds"])
 
 
-THREADS: Mapping[str, Any] = {"exact": exact, "loose": loose}
-TASKS: Mapping[str, Any] = {"exact": exact_task, "loose": loose_task}
+THREADS = {"transactional": transactional, "plain": plain}
+TASKS = {"transactional": async_transactional, "plain": async_plain}
 
 
-def by_hand() -> None:
-    """Claim, work, ack; a failure of the database is waited out."""
+def run_minimal_worker():
+    """Claims and acks jobs until SIGTERM, retrying each call while the server is unreachable."""
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-    with Client(DSN) as client:
 
-        def insist(call: Callable[..., Any], *arguments: Any) -> Any:
-            while not stopping.is_set():
-                with suppress(psycopg.OperationalError):
-                    return call(*arguments)
-                stopping.wait(0.1)
-            return ()
-
+    def with_retries(function, *arguments):
         while not stopping.is_set():
-            jobs = insist(client.claim, "hand", LABEL, 3)
+            with suppress(psycopg.OperationalError):
+                return function(*arguments)
+            stopping.wait(0.1)
+        return ()
+
+    with Client(os.environ["CHAOS_DSN"]) as client:
+        while not stopping.is_set():
+            jobs = with_retries(client.claim, "minimal", os.environ["CHAOS_WORKER"], 3)
             for job in jobs:
-                insist(note, job)
-                time.sleep(job.payload["work"])
-                insist(client.ack, job.job_id, job.token)
+                with_retries(commit_effect, job)
+                time.sleep(job.payload["seconds"])
+                with_retries(client.ack, job.job_id, job.token)
             if not jobs:
                 stopping.wait(0.1)
 
 
 if __name__ == "__main__":
-    by_hand()
+    run_minimal_worker()

@@ -1,174 +1,124 @@
-"""What clients were told, held against what the server knows after a crash.
+"""Compares the responses that clients received with the server's state after a fault.
 
-`chaos_ledger` counts in the database, which forgets its notes together with what they are about.
-A job is known here by a number in its payload: a server that has forgotten that it gave an id may
-give it again. What a job does is to put its number into `effect`, in the transaction of its ack.
+A ledger in the database cannot detect a lost commit, because its entries are lost with the jobs.
+This one identifies a job by a serial number in its payload, since a server that lost a commit may
+reuse the job's id. A job's effect is to insert that number into the table `effect`, in the
+transaction of its ack.
 """
 
-from __future__ import annotations
-
 import itertools
-import threading
 import time
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
 
 import psycopg
 
-if TYPE_CHECKING:
-    import random
+from harness.load.actors import QUICK_RETRIES, Producer, create_queue, rows
+from harness.load.ledger import Ledger
 
-    from pgq_sql import Client, Job
-    from support.servers import Connection
-
-QUEUE = "receipts"
-EFFECT = "insert into effect select unnest(%s::bigint[])"
-
-Known = tuple[Collection[int], Sequence[int]]
-"""The numbers of the jobs that are in the queue or dead, and of the effects."""
+QUEUE = "numbered"
+INSERT_EFFECTS = "insert into effect select unnest(%s::bigint[])"
 
 
 @dataclass
-class Receipts:
-    """Written by all clients, under `lock`."""
+class ClientLedger(Ledger):
+    """A ledger that maps job numbers to job ids and also records claims and acks."""
 
-    lock: threading.Lock = field(default_factory=threading.Lock)
-    numbers: Iterable[int] = field(default_factory=lambda: itertools.count(1))
-    made: dict[int, int] = field(default_factory=dict)
-    """The id of each job whose commit was acknowledged."""
-    unmade: dict[int, int] = field(default_factory=dict)
-    """Of those that were rolled back, or whose session ended before the commit was sent."""
-    unsure: dict[int, int] = field(default_factory=dict)
-    """Of those whose commit was sent, and not answered."""
+    numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     claims: list[tuple[int, int, int]] = field(default_factory=list)
-    """What claims answered: number, id, token."""
+    """The number, job id and token of each lease."""
     acked: dict[int, int] = field(default_factory=dict)
-    """By number, with which token."""
+    """The token of each ack that the server acknowledged, by job number."""
 
-    def draw(self, count: int) -> list[int]:
+    def next_numbers(self, count):
         with self.lock:
             return list(itertools.islice(self.numbers, count))
 
-    def note(self, kind: dict[int, int], jobs: dict[int, int]) -> None:
-        with self.lock:
-            kind.update(jobs)
-
-    def claimed(self, jobs: Collection[Job]) -> None:
+    def record_claims(self, jobs):
         with self.lock:
             self.claims += [(job.payload, job.job_id, job.token) for job in jobs]
 
-    def ended(self, jobs: Collection[Job]) -> None:
-        """Their acks have committed, and we were told."""
+    def record_acks(self, jobs):
         with self.lock:
             self.acked.update((job.payload, job.token) for job in jobs)
 
-    def wrong(self, known: Known) -> dict[str, int]:
-        """What must not be, also where a server may forget what it acknowledged last."""
-        live, effects = set(known[0]), Counter(known[1])
+    def violations(self, stored, effects):
+        """Counts what must not happen even on a server that loses its latest commits."""
         return {
-            "jobs that were rolled back and are there": len(
-                self.unmade.keys() & (live | effects.keys())
-            ),
-            "jobs that are done and wait": len(live & effects.keys()),
-            "jobs done twice": twice(effects),
-            "ids given twice": twice(Counter(self.made.values())),
-            "leases given twice": twice(Counter((n, token) for _, n, token in self.claims)),
+            "rolled-back jobs that exist": len(self.rolled_back.keys() & {*stored, *effects}),
+            "completed jobs still queued": len(set(stored) & set(effects)),
+            "jobs completed twice": count_duplicates(effects),
+            "job ids issued twice": count_duplicates(self.committed.values()),
+            "leases issued twice": count_duplicates(claim[1:] for claim in self.claims),
         }
 
-    def forgotten(self, known: Known) -> dict[str, int]:
-        """What must not be where it keeps all that it acknowledged."""
-        done = set(known[1])
-        # The run that was acked is one of these.
-        late = Counter(n for n, _, token in self.claims if token >= self.acked.get(n, token + 1))
+    def losses(self, stored, effects):
+        """Counts what must not happen on a server that keeps every acknowledged commit."""
+        # The acked run accounts for one occurrence of a number.
+        last_runs = [n for n, _, token in self.claims if n in self.acked and token >= self.acked[n]]
         return {
-            "acknowledged jobs lost": len(self.lost(known)),
-            "acknowledged acks forgotten": len(self.acked.keys() - done),
-            "jobs that ran again after an acknowledged ack": twice(late),
+            "committed jobs lost": len(self.committed.keys() - {*stored, *effects}),
+            "committed acks lost": len(self.acked.keys() - set(effects)),
+            "jobs run again after a committed ack": count_duplicates(last_runs),
         }
-
-    def lost(self, known: Known) -> set[int]:
-        """Acknowledged jobs of which there is no trace."""
-        return self.made.keys() - set(known[0]) - set(known[1])
 
     @property
-    def reused(self) -> int:
-        """Ids that a client saw before its transaction came to nothing, and another got."""
-        return len(set(self.unmade.values()) & set(self.made.values()))
+    def reused_ids(self):
+        """The number of ids returned to a transaction that rolled back and later issued again."""
+        return len(set(self.rolled_back.values()) & set(self.committed.values()))
 
 
-def twice(counts: Counter[Any]) -> int:
-    """How many are there more than once."""
-    return sum(count > 1 for count in counts.values())
+def count_duplicates(items):
+    return sum(count > 1 for count in Counter(items).values())
 
 
-def prepare(conn: Connection, *, visibility_timeout: str = "2 s") -> None:
-    """Make the queue and the table of effects."""
-    conn.execute(
-        "select pgq_sql.create_queue(%s, max_attempts => 1000, retry_delay => '100 ms',"
-        " retry_backoff => 'fixed', visibility_timeout => %s::interval)",
-        [QUEUE, visibility_timeout],
-    )
+def prepare(conn, lease=2):
+    create_queue(conn, QUEUE, lease, **QUICK_RETRIES)
     conn.execute("create table effect (number bigint)")
 
 
-def known(conn: Connection) -> Known:
-    """What the server knows."""
-    with conn.transaction():
-        conn.execute("set transaction isolation level repeatable read")
-        live = conn.execute(
-            "select payload::bigint from pgq_sql.job"
-            " union all select payload::bigint from pgq_sql.dead_job"
-        ).fetchall()
-        done = conn.execute("select number from effect").fetchall()
-    return [int(str(n)) for (n,) in live], [int(str(n)) for (n,) in done]
+def read_state(conn):
+    """Returns the numbers of the live or dead jobs and those of the effects, from one snapshot."""
+    query = """
+        select array(select payload::bigint from pgq_sql.job
+            union all select payload::bigint from pgq_sql.dead_job),
+          array(select number from effect)
+    """
+    return rows(conn, query)[0]
 
 
-def produce(
-    receipts: Receipts, client: Client, conn: Connection, rng: random.Random, most: int
-) -> None:
-    """A transaction that enqueues, and perhaps dawdles, or is rolled back."""
-    numbers = receipts.draw(rng.choice([1, 1, 2, 5, 10, rng.randint(1, most)]))
-    dawdles, gives_up = rng.random() < 0.3, rng.random() < 0.1
-    jobs = dict.fromkeys(numbers, 0)  # whose ids nobody has seen
-    try:
-        conn.execute("begin")
-        made = client.enqueue_many(QUEUE, numbers, conn=conn)
-        jobs = {number: one.job_id for number, one in zip(numbers, made, strict=True)}
-        if dawdles:
-            time.sleep(rng.uniform(0, 0.1))
-        if gives_up:
-            receipts.note(receipts.unmade, jobs)
-            conn.execute("rollback")
+def producer(ledger, client, max_batch, interval=0.0):
+    """Returns an actor that enqueues batches of numbered jobs."""
+
+    def enqueue(conn, rng):
+        numbers = ledger.next_numbers(rng.choice([1, 1, 2, 5, 10, rng.randint(1, max_batch)]))
+        try:
+            jobs = client.enqueue_many(QUEUE, numbers, conn=conn)
+        except psycopg.OperationalError:
+            ledger.record_rollback(dict.fromkeys(numbers))  # their ids are unknown
+            raise
+        return {number: job.job_id for number, job in zip(numbers, jobs, strict=True)}
+
+    return Producer(enqueue, ledger, rollback_rate=0.1, max_pause=0.1, interval=interval)
+
+
+def claimer(ledger, client, max_batch=40):
+    """Returns an actor that claims and completes jobs, but abandons 5% of its batches."""
+
+    def consume(conn, rng):
+        jobs = client.claim(QUEUE, "load", rng.randint(1, max_batch), conn=conn)
+        ledger.record_claims(jobs)
+        if not jobs or rng.random() < 0.05:
+            time.sleep(0.01)
             return
-        conn.execute("select")  # tells whether the session still is
-    except psycopg.OperationalError:
-        receipts.note(receipts.unmade, jobs)
-        raise
-    try:
-        conn.execute("commit")
-    except psycopg.OperationalError:
-        receipts.note(receipts.unsure, jobs)
-        raise
-    receipts.note(receipts.made, jobs)
+        ids, tokens = [job.job_id for job in jobs], [job.token for job in jobs]
+        with conn.transaction():
+            conn.execute(INSERT_EFFECTS, [[job.payload for job in jobs]])
+            acked = all(row.outcome == "acked" for row in client.ack_many(ids, tokens, conn=conn))
+            if not acked:  # a lease can expire on a slow machine
+                raise psycopg.Rollback
+        if acked:
+            ledger.record_acks(jobs)
 
-
-def consume(receipts: Receipts, client: Client, conn: Connection, rng: random.Random) -> None:
-    """Claim some jobs, and do them; sometimes leave them to their leases."""
-    jobs = client.claim(QUEUE, "receipts", rng.randint(1, 40), conn=conn)
-    receipts.claimed(jobs)
-    if not jobs:
-        time.sleep(0.01)
-        return
-    if rng.random() < 0.05:
-        return
-    ids, tokens = [job.job_id for job in jobs], [job.token for job in jobs]
-    with conn.transaction():
-        conn.execute(EFFECT, [[job.payload for job in jobs]])
-        outcomes = {one.outcome for one in client.ack_many(ids, tokens, conn=conn)}
-        if outcomes != {"acked"}:
-            # A lease has run out, on a slow machine.
-            raise psycopg.Rollback
-    if outcomes == {"acked"}:
-        receipts.ended(jobs)
+    return consume

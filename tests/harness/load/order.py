@@ -1,50 +1,33 @@
-"""One run of many producers and claimers on queues with groups, limits and trees.
-
-`Plan` says who takes part, `order_actors` what they do, `order_checks` what must not come of it.
-"""
-
-from __future__ import annotations
+"""Checks group order, limits and dependencies under concurrent transactions."""
 
 import random
 import time
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any
 
-import psycopg
 from psycopg.errors import DeadlockDetected
 
-from harness.load.actor_pool import Stage
-from harness.load.order_actors import administer, claim, consume, produce, settle
+from harness.load.actor_pool import ActorPool
+from harness.load.actors import ISOLATION, Producer, SessionKiller, create_queue, job_ids
+from harness.load.order_actors import administer, claim, consume, enqueue_any, produce, settle
 from harness.load.order_checks import Checker
-from harness.load.order_faults import SLOW_SPOTS
+from harness.load.order_faults import PAUSES
 from harness.load.order_history import History, now
-from harness.load.stress_actors import rows
 from support.injection import inject
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from harness.load.actor_pool import Actor
-    from harness.load.stress_faults import Change
-    from support.servers import Connection
-
-    OrderActor = Callable[["Order", Connection, random.Random], None]
-
 QUEUES = {
-    "in-turn": "",
-    "three-at-a-time": "group_limit => 3",
-    "three-in-all": "max_running => 3",
-    "twenty-a-moment": "rate_limit => 20, rate_interval => '250 ms'",
+    "serial": {},
+    "group-limit": {"group_limit": 3},
+    "max-running": {"max_running": 3},
+    "rate-limit": {"rate_limit": 20, "rate_interval": timedelta(milliseconds=250)},
 }
-"""By name, their settings."""
 
 
 @dataclass(frozen=True)
 class Plan:
-    """What a run is made of. Times are in seconds."""
+    """The parameters of a run. Times are in seconds."""
 
     seed: int
     duration: float = 4.0
@@ -53,10 +36,10 @@ class Plan:
     admins: int = 1
     killers: int = 1
     groups: int = 3
-    """Of each queue, for an era. Then come others: what is stranded in these stays so."""
-    era: float = 0.5
+    """Groups per queue. They are replaced regularly, so new jobs cannot unblock a stuck one."""
+    group_lifetime: float = 0.5
     backlog: int = 150
-    """Producers pause while there are more jobs."""
+    """Producers pause while more jobs than this are unfinished."""
     longest_hold: float = 0.3
     claim_hold: float = 0.03
     """A third of the claims stay open up to this long."""
@@ -64,14 +47,13 @@ class Plan:
     produce_isolation: tuple[str, ...] = ("read committed",)
     visibility_timeout: float = 1.5
     sweeps: bool = False
-    """Whether the administrator sweeps; else what waits in vain shows."""
-    slow_spots: bool = False
-    patience: float = 2.5
-    """How long all that are left may wait for others, once all is quiet: two housekeepings."""
+    """Whether administrators call sweep(), which repairs stranded jobs and so hides them."""
+    pauses: bool = False
+    stall_timeout: float = 2.5
+    """How long all remaining jobs may stay parked during the drain: two maintenance intervals."""
 
     @classmethod
-    def drawn(cls, seed: int, duration: float) -> Plan:
-        """A plan that a seed chooses."""
+    def from_seed(cls, seed, duration):
         rng = random.Random(f"order/{seed}")
         return cls(
             seed,
@@ -81,146 +63,127 @@ class Plan:
             admins=rng.choice([0, 1, 2]),
             killers=rng.choice([0, 1]),
             groups=rng.choice([1, 3, 3, 40]),
-            era=rng.choice([0.2, 0.5, 2.0]),
+            group_lifetime=rng.choice([0.2, 0.5, 2.0]),
             backlog=rng.choice([30, 150, 600]),
             longest_hold=rng.choice([0.02, 0.3, 2.5]),
             claim_hold=rng.choice([0, 0.03, 0.2]),
             work=rng.choice([0, 0.04, 0.2]),
-            produce_isolation=rng.choice(
-                [("read committed",), ("read committed", "repeatable read", "serializable")]
-            ),
+            produce_isolation=rng.choice([ISOLATION[:1], ISOLATION]),
             sweeps=rng.random() < 0.3,
-            slow_spots=rng.random() < 0.5,
+            pauses=rng.random() < 0.5,
         )
 
-    def __str__(self) -> str:
-        """What differs from the usual."""
-        usual = Plan(self.seed)
-        told = (f"{k}={v}" for k, v in vars(self).items() if v != getattr(usual, k))
-        return f"seed={self.seed} " + " ".join(told)
 
-
-class Order(Stage):
-    """A run of a plan against a fresh database with the schema."""
+class Order:
+    """One run in a freshly installed database, optionally with injected faults."""
 
     queues = tuple(QUEUES)
 
-    def __init__(self, dsn: str, plan: Plan, *changes: Change) -> None:
-        super().__init__(dsn, plan.seed, deadly=plan.killers > 0)
+    def __init__(self, dsn, plan, *faults):
         self.plan = plan
-        self.changes = changes
+        self.faults = faults
+        self.pool = ActorPool(dsn, plan.seed, reconnect=plan.killers > 0)
         self.history = History()
+        self.killer = SessionKiller()
         self.deadlocks = 0
+        self.producer = Producer(
+            partial(enqueue_any, self),
+            self.history,
+            isolation=plan.produce_isolation,
+            max_calls=3,
+            savepoint_rate=0.15,
+            max_pause=0.05,
+            longest_hold=plan.longest_hold,
+        )
 
-    def run(self) -> Order:
-        """To the end: the actors stop, and one last claimer takes all that can be had."""
-        with psycopg.connect(self.dsn, autocommit=True) as conn:
+    def run(self):
+        """Runs the actors, drains the queues, and returns the jobs or groups for each violation."""
+        plan = self.plan
+        roles = {
+            "producer": (plan.producers, partial(self._count_deadlocks, produce)),
+            "claimer": (plan.claimers, partial(self._count_deadlocks, consume)),
+            "admin": (plan.admins, partial(self._count_deadlocks, administer)),
+            "killer": (plan.killers, self.killer),
+        }
+        retries = {"max_attempts": 1_000_000, "retry_delay": "0"}
+        with self.pool.connect() as conn:
             for name, settings in QUEUES.items():
-                conn.execute(
-                    "select pgq_sql.create_queue(%s, max_attempts => 1000000, retry_delay => '0',"
-                    " visibility_timeout => make_interval(secs => %s)"
-                    f"{', ' * bool(settings)}{settings})".encode(),
-                    [name, self.plan.visibility_timeout],
-                )
-            for change in [*self.changes, *(SLOW_SPOTS if self.plan.slow_spots else [])]:
-                inject(conn, change)
-            plan = self.plan
-            cast: dict[str, tuple[int, Actor]] = {
-                "producer": (plan.producers, partial(self._try, produce)),
-                "claimer": (plan.claimers, partial(self._try, consume)),
-                "admin": (plan.admins, partial(self._try, administer)),
-                "killer": (plan.killers, self.kill),
-            }
-            self.play(cast, plan.duration, lambda: False)
+                create_queue(conn, name, plan.visibility_timeout, **retries, **settings)
+            inject(conn, *self.faults, *(PAUSES if plan.pauses else []))
+            with self.pool.running(roles):
+                self.pool.sleep(plan.duration)
             self._drain(conn)
-            self.history.left = {i for (i,) in rows(conn, "select id from pgq_sql.job")}
-            self.history.dead = {i for (i,) in rows(conn, "select id from pgq_sql.dead_job")}
-        return self
+            self.history.unfinished = job_ids(conn, "job")
+            self.history.dead = job_ids(conn, "dead_job")
+        return self._violations()
 
-    def _try(self, actor: OrderActor, conn: Connection, rng: random.Random) -> None:
-        """A producer who adds to several jobs, in any order, can meet a batch that ends them."""
+    def random_destination(self, rng):
+        """Returns a queue and a group key, which may be None."""
+        queue = rng.choice(self.queues)
+        return queue, self.random_group(queue, rng) if rng.random() < 0.8 else None
+
+    def random_group(self, queue, rng):
+        generation = int(now() / self.plan.group_lifetime)
+        return f"{queue}/{generation}/{rng.randrange(self.plan.groups)}"
+
+    def figures(self):
+        return {
+            "jobs": len(self.history.jobs),
+            "leases": len(self.history.runs),
+            "sessions killed": self.killer.kills,
+            "deadlocks": self.deadlocks,
+        }
+
+    def events(self, job_id):
+        """Returns the events of a job and its relatives in order, for diagnosing a violation."""
+        history = self.history
+        jobs = [job for job in history.jobs if job_id in (job.id, job.parent)]
+        related = {job_id, *(i for job in jobs for i in (job.id, job.parent, *job.depends_on))}
+        events = [job for job in history.jobs if job.id in related]
+        events += [event for event in history.runs + history.ends if event.job_id in related]
+        return sorted(events, key=lambda event: event.sent)
+
+    def _count_deadlocks(self, actor, conn, rng):
+        """A producer that adds children to several jobs can deadlock with a batch ack of them."""
         try:
             actor(self, conn, rng)
         except DeadlockDetected:
             self.deadlocks += 1
             conn.execute("rollback")
 
-    def place(self, rng: random.Random) -> tuple[str, str | None]:
-        """A queue and one of its groups, or none."""
-        queue = rng.choice(self.queues)
-        return queue, self.group(queue, rng) if rng.random() < 0.8 else None
-
-    def group(self, queue: str, rng: random.Random) -> str:
-        return f"{queue}, {int(now() / self.plan.era)}, {rng.randrange(self.plan.groups)}"
-
-    def backlog(self) -> int:
-        """About how many jobs there are."""
-        history = self.history
-        return len(history.jobs) - len(history.ends)
-
-    def _drain(self, conn: Connection) -> None:
-        """Only by claims: `sweep` would mend what they have left behind."""
-        ends, quiet_since = now() + 30, now()
-        while now() < min(ends, quiet_since + self.plan.patience):
+    def _drain(self, conn):
+        """Drains by claims alone, because sweep() would repair what they leave stranded."""
+        deadline, last_progress = now() + 30, now()
+        while now() < min(deadline, last_progress + self.plan.stall_timeout):
             for queue in self.queues:
-                while runs := claim(self, conn, queue, 100):
+                while runs := claim(conn, queue, 100):
                     self.history.runs.extend(runs)
                     settle(self, conn, "ack_many", runs)
-                    quiet_since = now()
-            # Null if there are none. Others are due later, or their leases run out.
-            all_wait = scalar(conn, "select bool_and(run_at = 'infinity') from pgq_sql.job")
-            if all_wait is None:
+                    last_progress = now()
+            all_parked = scalar(conn, "select bool_and(run_at = 'infinity') from pgq_sql.job")
+            if all_parked is None:  # no job is left
                 return
-            if not all_wait:
-                quiet_since = now()
+            if not all_parked:  # a job will become due, or its lease will expire
+                last_progress = now()
             time.sleep(0.02)
 
-    def faults(self) -> dict[str, set[Any]]:
-        checker = Checker(self.history)
-        in_turn = [queue for queue in self.queues if queue != "three-at-a-time"]
+    def _violations(self):
+        check = Checker(self.history)
+        serial = [queue for queue in self.queues if queue != "group-limit"]
         return {
-            "group_limit": checker.crowded(checker.group(*in_turn), 1)
-            | checker.crowded(checker.group("three-at-a-time"), 3),
-            "max_running": checker.crowded(
-                lambda run: run.queue if run.queue == "three-in-all" else None, 3
+            "group_limit": check.over_limit(check.by_group(*serial), 1)
+            | check.over_limit(check.by_group("group-limit"), 3),
+            "max_running": check.over_limit(lambda run: run.queue, 3) & {"max-running"},
+            "rate_limit": check.over_rate("rate-limit", **QUEUES["rate-limit"]),
+            "out of order": {i for queue in serial for i in check.out_of_order(queue)},
+            "before child": check.ran_before(lambda job: check.children[job.id]),
+            "before dependency": check.ran_before(
+                lambda job: [check.jobs[i] for i in job.depends_on if i in check.jobs]
             ),
-            "overtaken": {i for queue in in_turn for i in checker.overtaken(queue)},
-            "before its children": checker.early(lambda job: checker.children[job.id]),
-            "before what it depends on": checker.early(
-                lambda job: [checker.jobs[i] for i in job.depends_on if i in checker.jobs]
-            ),
-            "in vain": checker.in_vain(),
-            "again": checker.again(),
-            "lost": checker.lost(),
-            "doubled": checker.doubled(),
-            "unexpected": set(checker.runs) - set(checker.jobs),
-            "stranded": self.history.left,
-            "rate_limit": checker.too_fast("twenty-a-moment", 20, timedelta(milliseconds=250)),
+            "after failed dependency": check.ran_after_failed_dependency(),
+            "after ack": check.ran_after_ack(),
+            "lost": check.lost(),
+            "duplicated": check.duplicated(),
+            "unexpected": set(check.runs) - set(check.jobs),
+            "stranded": self.history.unfinished,
         }
-
-    def figures(self) -> dict[str, int]:
-        history = self.history
-        return {
-            "jobs": len(history.jobs),
-            "runs": len(history.runs),
-            "ends": len(history.ends),
-            "dead": len(history.dead),
-            "kills": self.kills,
-            "deadlocks": self.deadlocks,
-        }
-
-    def explain(self, most: int = 5) -> None:
-        """Prints what befell the jobs that are at fault."""
-        history = self.history
-        for fault, ids in self.faults().items():
-            for found in sorted(ids)[:most]:
-                print(f"  {fault}: {found}")
-                jobs = [job for job in history.jobs if found in (job.id, job.parent)]
-                named = {found, *(i for job in jobs for i in (job.id, job.parent, *job.depends_on))}
-                events: list[tuple[float, object]] = [
-                    *((job.begun, job) for job in history.jobs if job.id in named),
-                    *((run.sent, run) for run in history.runs if run.job_id in named),
-                    *((end.sent, end) for end in history.ends if end.job_id in named),
-                ]
-                for _, event in sorted(events, key=lambda e: e[0]):
-                    print(f"    {event}")

@@ -1,104 +1,75 @@
-"""Who takes part in a run of test_order: producers, claimers, and an administrator."""
-
-from __future__ import annotations
+"""The actors of an ordering run: producers, claimers and administrators."""
 
 import json
 import time
-from typing import TYPE_CHECKING
+from contextlib import contextmanager
 
 import psycopg
-from psycopg.errors import SerializationFailure
 
+from harness.load.actors import columns, job_ids, maybe_sleep, rows
 from harness.load.order_history import NEVER, End, Job, Run, now
-from harness.load.stress_actors import begin, columns, rows
 
-if TYPE_CHECKING:
-    import random
+REJECTED = ("JQ003", "JQ004")
+"""The parent or dependency has already finished, or the link could create a cycle."""
 
-    from harness.load.order import Order
-    from support.servers import Connection
+FINAL_OUTCOMES = {
+    "ack_many": "acked",
+    "retry_many": None,
+    "release_many": None,
+    "dead_letter_many": "dead",
+}
 
-REFUSED = ("JQ003", "JQ004")
-"""A job that is named as parent or to depend on has ended, or they would wait for each other."""
+
+@contextmanager
+def ignore_rejection():
+    try:
+        yield
+    except psycopg.DatabaseError as error:
+        if error.sqlstate not in REJECTED:
+            raise
 
 
-def produce(order: Order, conn: Connection, rng: random.Random) -> None:
-    """A transaction that enqueues, dawdles, and commits or not."""
-    if order.backlog() > order.plan.backlog:
+def produce(order, conn, rng):
+    if len(order.history.committed) - len(order.history.ends) > order.plan.backlog:
         time.sleep(0.02)
-        return
-    begin(conn, rng.choice(order.plan.produce_isolation))
-    try:
-        jobs: list[Job] = []
-        for _ in range(rng.randint(1, 3)):
-            conn.execute("savepoint s")
-            try:
-                made = rng.choice([single, single, many, tree, child, dependent])(order, conn, rng)
-            except psycopg.DatabaseError as error:
-                if error.sqlstate not in REFUSED:
-                    raise
-                made = []
-                conn.execute("rollback to savepoint s")
-            if rng.random() < 0.15:
-                conn.execute("rollback to savepoint s")
-            else:
-                jobs += made
-            if rng.random() < 0.3:
-                time.sleep(rng.uniform(0, 0.05))
-        if rng.random() < 0.2:
-            time.sleep(rng.uniform(0, order.plan.longest_hold))
-        if rng.random() < 0.15:
-            conn.execute("rollback")
-            return
-        commit(order, conn, jobs)
-    except SerializationFailure:
-        conn.execute("rollback")
+    else:
+        order.producer(conn, rng)
 
 
-def commit(order: Order, conn: Connection, jobs: list[Job]) -> None:
-    try:
-        conn.execute("commit")
-    except SerializationFailure:
-        raise
-    except psycopg.OperationalError:
-        order.history.committed(jobs, certain=False)
-        raise
-    order.history.committed(jobs)
+def enqueue_any(order, conn, rng):
+    action = rng.choice([single, single, many, tree, child, dependent])
+    conn.execute("savepoint attempt")
+    with ignore_rejection():
+        return {job.id: job for job in action(order, conn, rng)}
+    conn.execute("rollback to savepoint attempt")
+    return {}
 
 
-def single(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
+def single(order, conn, rng):
     return enqueue(order, conn, rng, delay=rng.choice([None, None, None, "30 ms", "200 ms"]))
 
 
-def child(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
-    """Of a job that may be running, or ending just now."""
+def child(order, conn, rng):
+    """Enqueues a child of a job that may be running or finishing concurrently."""
     return enqueue(order, conn, rng, parent=recent(order, rng))
 
 
-def dependent(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
+def dependent(order, conn, rng):
     others = {recent(order, rng) for _ in range(rng.randint(1, 3))} - {None}
-    return enqueue(order, conn, rng, depends_on=tuple(i for i in others if i is not None))
+    return enqueue(order, conn, rng, depends_on=tuple(others))
 
 
-def recent(order: Order, rng: random.Random) -> int | None:
+def recent(order, rng):
     known = list(order.history.recent)
     return rng.choice(known) if known else None
 
 
-def enqueue(
-    order: Order,
-    conn: Connection,
-    rng: random.Random,
-    *,
-    delay: str | None = None,
-    parent: int | None = None,
-    depends_on: tuple[int, ...] = (),
-) -> list[Job]:
-    queue, group = order.place(rng)
-    begun = now()
+def enqueue(order, conn, rng, *, delay=None, parent=None, depends_on=()):
+    queue, group = order.random_destination(rng)
+    sent = now()
     if parent is not None:
-        order.history.moved.add(parent)
-    made = rows(
+        order.history.repositioned.add(parent)
+    inserted = rows(
         conn,
         "select job_id from pgq_sql.enqueue(%s, '{}', group_key => %s, delay => %s,"
         " priority => %s, parent_id => %s, depends_on => %s)",
@@ -109,16 +80,16 @@ def enqueue(
         parent,
         list(depends_on) or None,
     )
-    late = delay is not None or bool(depends_on)
-    return [Job(i, queue, group, begun, NEVER, parent, depends_on, late) for (i,) in made]
+    delayed = delay is not None or bool(depends_on)
+    return [Job(i, queue, group, sent, NEVER, parent, depends_on, delayed) for (i,) in inserted]
 
 
-def many(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
-    """A batch for some groups of one queue."""
-    queue, _ = order.place(rng)
-    groups = [order.group(queue, rng) for _ in range(rng.randint(2, 6))]
-    begun = now()
-    made = rows(
+def many(order, conn, rng):
+    """Enqueues a batch into several groups of one queue."""
+    queue, _ = order.random_destination(rng)
+    groups = [order.random_group(queue, rng) for _ in range(rng.randint(2, 6))]
+    sent = now()
+    inserted = rows(
         conn,
         "select job_id from pgq_sql.enqueue_many(%s, array_fill('{}'::jsonb, array[%s]),"
         " group_keys => %s::text[]) order by ordinal",
@@ -126,40 +97,41 @@ def many(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
         len(groups),
         groups,
     )
-    return [Job(i, queue, group, begun) for (i,), group in zip(made, groups, strict=True)]
+    return [Job(i, queue, group, sent) for (i,), group in zip(inserted, groups, strict=True)]
 
 
-def tree(order: Order, conn: Connection, rng: random.Random) -> list[Job]:
-    places: list[tuple[str, str | None]] = []
+def tree(order, conn, rng):
+    destinations = []
 
-    def node(depth: int) -> dict[str, object]:
-        queue, group = order.place(rng)
-        places.append((queue, group))
-        below = rng.randint(1, 3) if depth == 0 else rng.choice([0, 0, 0, 2]) if depth == 1 else 0
+    def node(depth):
+        queue, group = order.random_destination(rng)
+        destinations.append((queue, group))
+        child_count = (
+            rng.randint(1, 3) if depth == 0 else rng.choice([0, 0, 0, 2]) if depth == 1 else 0
+        )
         return {
             "queue": queue,
             "group_key": group,
-            "children": [node(depth + 1) for _ in range(below)],
+            "children": [node(depth + 1) for _ in range(child_count)],
         }
 
     text = json.dumps(node(0))
-    begun = now()
+    sent = now()
     query = "select job_id, parent_id from pgq_sql.enqueue_tree(%s::jsonb) order by ordinal"
-    made = rows(conn, query, text)
-    order.history.moved.update(parent for _, parent in made if parent is not None)
+    inserted = rows(conn, query, text)
+    order.history.repositioned.update(parent for _, parent in inserted if parent is not None)
     return [
-        Job(i, queue, group, begun, NEVER, parent)
-        for (i, parent), (queue, group) in zip(made, places, strict=True)
+        Job(i, queue, group, sent, NEVER, parent)
+        for (i, parent), (queue, group) in zip(inserted, destinations, strict=True)
     ]
 
 
-def consume(order: Order, conn: Connection, rng: random.Random) -> None:
-    """A transaction that claims, and others that settle what it got."""
+def consume(order, conn, rng):
+    """Claims jobs in one transaction and settles them in several others."""
     queue = rng.choice(order.queues)
     conn.execute("begin")
-    runs = claim(order, conn, queue, rng.choice([1, 3, 20]), rng.choice([None, None, "300 ms"]))
-    if rng.random() < 0.3:
-        time.sleep(rng.uniform(0, order.plan.claim_hold))
+    runs = claim(conn, queue, rng.choice([1, 3, 20]), rng.choice([None, None, "300 ms"]))
+    maybe_sleep(rng, 0.3, order.plan.claim_hold)
     if rng.random() < 0.1:
         conn.execute("rollback")
         return
@@ -168,21 +140,18 @@ def consume(order: Order, conn: Connection, rng: random.Random) -> None:
     if not runs:
         time.sleep(rng.uniform(0, 0.02))
     while runs:
-        part = [runs.pop() for _ in range(min(len(runs), rng.choice([1, 2, 20])))]
-        if rng.random() < 0.5:
-            time.sleep(rng.uniform(0, order.plan.work))
-        verb = rng.choices([*ENDS, None], [12, 2, 2, 1, 1])[0]
-        if verb:
+        batch = [runs.pop() for _ in range(min(len(runs), rng.choice([1, 2, 20])))]
+        maybe_sleep(rng, 0.5, order.plan.work)
+        action = rng.choices([*FINAL_OUTCOMES, None], [12, 2, 2, 1, 1])[0]
+        if action:
             if rng.random() < 0.1:
-                settle_in_vain(conn, part)
+                ack_and_roll_back(conn, batch)
             if rng.random() < 0.1:
-                have_children(order, conn, rng, part[0])
-            settle(order, conn, verb, part)
+                add_child(order, conn, rng, batch[0])
+            settle(order, conn, action, batch)
 
 
-def claim(
-    order: Order, conn: Connection, queue: str, n: int, visibility_timeout: str | None = None
-) -> list[Run]:
+def claim(conn, queue, n, visibility_timeout=None):
     sent = now()
     found = rows(
         conn,
@@ -192,102 +161,86 @@ def claim(
         n,
         visibility_timeout,
     )
-    seen = now()
+    received = now()
     return [
-        Run(i, token, queue, sent, seen, clock, sent + (until - clock).total_seconds())
+        Run(i, token, queue, sent, received, clock, sent + (until - clock).total_seconds())
         for i, token, clock, until in found
     ]
 
 
-def have_children(order: Order, conn: Connection, rng: random.Random, run: Run) -> None:
-    """The job that runs adds some, and so will run once more."""
-    try:
+def add_child(order, conn, rng, run):
+    """Adds a child to a running job, which must then run again."""
+    with ignore_rejection():
         jobs = enqueue(order, conn, rng, parent=run.job_id)
-    except psycopg.DatabaseError as error:
-        if error.sqlstate not in REFUSED:
-            raise
-        return
-    order.history.committed(jobs)
+        order.history.record_commit({job.id: job for job in jobs})
 
 
-def settle_in_vain(conn: Connection, runs: list[Run]) -> None:
-    """An ack that is taken back."""
+def ack_and_roll_back(conn, runs):
     leases = [(run.job_id, run.token) for run in runs]
     conn.execute("begin")
     rows(conn, "select outcome from pgq_sql.ack_many(%s, %s)", *columns(leases))
     conn.execute("rollback")
 
 
-ENDS = {
-    "ack_many": "acked",
-    "retry_many": None,
-    "release_many": None,
-    "dead_letter_many": "dead",
-}
-
-
-def settle(order: Order, conn: Connection, verb: str, runs: list[Run]) -> None:
+def settle(order, conn, action, runs):
     history = order.history
     sent = now()
     for run in runs:
         run.until = min(run.until, sent)
-    how = ENDS[verb]
+    outcome = FINAL_OUTCOMES[action]
     try:
         leases = [(run.job_id, run.token) for run in runs]
-        query = f"select job_id, outcome from pgq_sql.{verb}(%s, %s)"
-        answers = rows(conn, query, *columns(leases))
+        query = f"select job_id, outcome from pgq_sql.{action}(%s, %s)"
+        results = rows(conn, query, *columns(leases))
     except psycopg.OperationalError:
-        if how:
-            history.ends.extend(End(run.job_id, how, sent, NEVER) for run in runs)
+        if outcome:
+            history.ends.extend(End(run.job_id, outcome, sent, NEVER) for run in runs)
         raise
-    answered = now()
-    history.ends.extend(End(i, how, sent, answered) for i, told in answers if how and told == how)
+    received = now()
+    history.ends.extend(
+        End(i, outcome, sent, received) for i, actual in results if actual == outcome
+    )
 
 
-def administer(order: Order, conn: Connection, rng: random.Random) -> None:
-    """Does something to a job that was enqueued lately."""
+def administer(order, conn, rng):
+    """Applies a random control function to a recently enqueued job."""
     history = order.history
     time.sleep(rng.uniform(0, 0.05))
     job_id = recent(order, rng)
     if job_id is None:
         return
-    verb = rng.choice(["suspend", "reprioritize", "cancel", "redrive", "sweep"])
-    if verb == "suspend":
-        history.moved.add(job_id)
-        thoughtfully(conn, rng, "select pgq_sql.suspend(%s)", job_id)
-        thoughtfully(conn, rng, "select pgq_sql.reprioritize(%s, 7)", job_id)
+    action = rng.choice(["suspend", "reprioritize", "cancel", "redrive", "sweep"])
+    if action == "suspend":
+        history.repositioned.add(job_id)
+        in_slow_transaction(conn, rng, "select pgq_sql.suspend(%s)", job_id)
+        in_slow_transaction(conn, rng, "select pgq_sql.reprioritize(%s, 7)", job_id)
         conn.execute("select pgq_sql.resume(%s)", [job_id])
-    elif verb == "reprioritize":
-        thoughtfully(conn, rng, "select pgq_sql.reprioritize(%s, %s)", job_id, rng.choice([0, 5]))
-    elif verb == "cancel":
+    elif action == "reprioritize":
+        in_slow_transaction(
+            conn, rng, "select pgq_sql.reprioritize(%s, %s)", job_id, rng.choice([0, 5])
+        )
+    elif action == "cancel":
         sent = now()
-        ((told,),) = rows(conn, "select pgq_sql.cancel(%s, cascade => true)", job_id)
-        if told == "cancelled":
-            history.ends.append(End(job_id, told, sent, now()))
-    elif verb == "redrive":
+        ((outcome,),) = rows(conn, "select pgq_sql.cancel(%s, cascade => true)", job_id)
+        if outcome == "cancelled":
+            history.ends.append(End(job_id, outcome, sent, now()))
+    elif action == "redrive":
         redrive(order, conn, rng)
     elif order.plan.sweeps:
         conn.execute("select pgq_sql.sweep()")
 
 
-def thoughtfully(conn: Connection, rng: random.Random, query: str, *params: object) -> None:
-    """In a transaction that stays open for a moment, and may be rolled back."""
+def in_slow_transaction(conn, rng, query, *params):
+    """Runs the query in a transaction that stays open briefly and may roll back."""
     conn.execute("begin")
     rows(conn, query, *params)
     time.sleep(rng.uniform(0, 0.05))
-    conn.execute(rng.choice(["commit", "commit", "rollback"]).encode())
+    conn.execute(rng.choice(["commit", "commit", "rollback"]))
 
 
-def redrive(order: Order, conn: Connection, rng: random.Random) -> None:
-    dead = [i for (i,) in rows(conn, "select id from pgq_sql.dead_job")]
-    if not dead:
-        return
-    before = set(dead)
-    try:
-        conn.execute("select pgq_sql.redrive(%s)", [[rng.choice(dead)]])
-    except psycopg.DatabaseError as error:
-        if error.sqlstate not in REFUSED:
-            raise
-    # Whole trees come back.
-    still = {i for (i,) in rows(conn, "select id from pgq_sql.dead_job")}
-    order.history.revived.update(before - still)
+def redrive(order, conn, rng):
+    if dead := job_ids(conn, "dead_job"):
+        with ignore_rejection():
+            conn.execute("select pgq_sql.redrive(%s)", [[rng.choice(sorted(dead))]])
+        # A redrive restores the job's whole tree.
+        order.history.redriven.update(dead - job_ids(conn, "dead_job"))

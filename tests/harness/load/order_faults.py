@@ -3,7 +3,7 @@
 from harness.load.stress_faults import PAUSE
 from support.injection import Change, insert_at, redefine, trigger, wrap
 
-SLOW_SPOTS: list[Change] = [
+PAUSES: list[Change] = [
     # Between reading the slot holders or the clock and acting on them.
     insert_at("grouped claim update", PAUSE),
     insert_at("limit usage read", PAUSE),
@@ -20,12 +20,12 @@ FAULTS: dict[str, tuple[str, list[Change]]] = {
         "max_running",
         [redefine("_limit_lock_key", "return ORIGINAL # pg_backend_pid();")],
     ),
-    "who has the place does not know that others wait": (
+    "slot holder is not flagged as awaited": (
         "stranded",
         [trigger("before update of awaited on job", "new.awaited := null;", when="old.turn = 1")],
     ),
-    "a job that is given back loses its place": (
-        "overtaken",
+    "retried job loses its slot": (
+        "out of order",
         [
             trigger(
                 "before update on job",
@@ -34,11 +34,11 @@ FAULTS: dict[str, tuple[str, list[Change]]] = {
             )
         ],
     ),
-    "a parent does not look at its other children": (
-        "before its children",
+    "parent ignores unfinished children": (
+        "before child",
         [redefine("_has_unmet_deps", "return _failed_dependency($1, $2) is not null;")],
     ),
-    "the last child lets nobody go": ("stranded", [redefine("_unpark_dependents", "return;")]),
-    "an ack does not look for children": ("lost", [redefine("_requeue_parents", "return $1;")]),
+    "dependents are never unparked": ("stranded", [redefine("_unpark_dependents", "return;")]),
+    "ack ignores new children": ("lost", [redefine("_requeue_parents", "return $1;")]),
 }
 """Maps each fault to the violation it causes and the changes that inject it."""

@@ -1,18 +1,15 @@
-"""What a run of test_order writes down: who did what to which job, and when.
+"""The history of an ordering run: every enqueue, lease and end of a job, with its time.
 
-All times are readings of this process's monotonic clock, taken before a statement was sent and
-after it was answered. So of two things it is certain which came first, or they count as at once.
+Times come from this process's monotonic clock: `sent` is read before a statement is sent, and
+`received` after its response arrives. Two events whose intervals overlap count as concurrent.
 """
-
-from __future__ import annotations
 
 import time
 from collections import deque
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from datetime import datetime
 
-if TYPE_CHECKING:
-    from datetime import datetime
+from harness.load.ledger import Ledger
 
 now = time.monotonic
 NEVER = float("inf")
@@ -20,15 +17,12 @@ NEVER = float("inf")
 
 @dataclass
 class Job:
-    """As its producer knows it."""
-
     id: int
     queue: str
     group: str | None
-    begun: float
-    """Before it was enqueued."""
+    sent: float
     committed: float = NEVER
-    """After that; never: the producer was killed before he was told."""
+    """When the commit was acknowledged, or NEVER if it is in doubt."""
     parent: int | None = None
     depends_on: tuple[int, ...] = ()
     delayed: bool = False
@@ -36,53 +30,50 @@ class Job:
 
 @dataclass
 class Run:
-    """A lease that a committed claim gave."""
+    """A lease from a committed claim."""
 
     job_id: int
     token: int
     queue: str
     sent: float
-    seen: float
+    received: float
     started_at: datetime
     """The server's clock, as the claim read it."""
     until: float
-    """Until then the lease was held for certain."""
+    """The lease was certainly held until this time."""
 
 
 @dataclass(frozen=True)
 class End:
-    """A job was acked, dead or cancelled, or may have been: nobody was told."""
+    """An ack, dead-lettering or cancellation. `received` is NEVER if it is in doubt."""
 
     job_id: int
-    how: str
+    outcome: str
     sent: float
-    answered: float
-
-    @property
-    def certain(self) -> bool:
-        return self.answered < NEVER
+    received: float
 
 
 @dataclass
-class History:
-    """Lists that all actors append to; read when they have stopped."""
+class History(Ledger):
+    """A ledger that maps ids to `Job` objects and also records leases and ends."""
 
-    jobs: list[Job] = field(default_factory=list)
     runs: list[Run] = field(default_factory=list)
     ends: list[End] = field(default_factory=list)
-    moved: set[int] = field(default_factory=set)
-    """Jobs that may have lost their place in the line: suspended, or with others to wait for."""
-    revived: set[int] = field(default_factory=set)
+    repositioned: set[int] = field(default_factory=set)
+    """Jobs that may have lost their position in a group: suspended jobs and parents."""
+    redriven: set[int] = field(default_factory=set)
     recent: deque[int] = field(default_factory=lambda: deque(maxlen=60))
-    """Jobs that were committed lately."""
-    left: set[int] = field(default_factory=set)
-    """What no claim took in the end."""
+    unfinished: set[int] = field(default_factory=set)
     dead: set[int] = field(default_factory=set)
 
-    def committed(self, jobs: list[Job], *, certain: bool = True) -> None:
-        if certain:
-            committed = now()
-            for job in jobs:
-                job.committed = committed
-            self.recent.extend(job.id for job in jobs)
-        self.jobs.extend(jobs)
+    @property
+    def jobs(self):
+        """The jobs that were, or may have been, committed."""
+        return [*self.committed.values(), *self.in_doubt.values()]
+
+    def record_commit(self, jobs):
+        committed = now()
+        for job in jobs.values():
+            job.committed = committed
+        self.recent.extend(jobs)
+        super().record_commit(jobs)

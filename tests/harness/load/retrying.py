@@ -1,127 +1,75 @@
-"""Clients behind a bad network that try again until they are answered: each thing happens once."""
-
-from __future__ import annotations
+"""Clients retry their calls over an unreliable network. Each job must take effect exactly once."""
 
 import random
-import threading
 import time
-from contextlib import suppress
 from datetime import timedelta
-from typing import TYPE_CHECKING
+from functools import partial
 
 import psycopg
 
+from harness.load.actor_pool import ActorPool
+from harness.load.client_ledger import QUEUE, ClientLedger, claimer, prepare, read_state
 from pgq_sql import Client
-from support.servers import wait_until
-from support.sql import scalar
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from support.proxy import Proxy
-
-PRODUCERS, CONSUMERS = 3, 3
-WINDOW = timedelta(hours=1)
-"""For which a key is remembered, whatever became of its job."""
+DEDUP_WINDOW = timedelta(hours=1)
+"""The window outlasts the job, so a resent enqueue is recognized even after the ack."""
 
 
 class Retrying:
-    """One run. All but the last look goes through the proxy, where connections break."""
+    """One run. All calls go through the proxy. Enqueues carry a dedup key if `keyed` is true."""
 
-    def __init__(self, dsn: str, proxy: Proxy, seed: int, *, keyed: bool = True) -> None:
+    def __init__(self, dsn, proxy, seed, *, keyed=True):
         self.dsn = dsn
         self.proxy = proxy
-        self.seed = seed
         self.keyed = keyed
-        """Whether enqueues have a dedup key."""
-        self.enqueued = 0
+        self.pool = ActorPool(proxy.dsn, seed)
+        self.rng = random.Random(f"retrying/{seed}")
+        self.ledger = ClientLedger()
         self.repeated = 0
-        """Calls that had to be made again: nobody knew whether they had counted."""
+        """Enqueues that were resent because their outcome was unknown."""
         self.faults = 0
-        self._producing = threading.Event()
-        self._consuming = threading.Event()
-        self._errors: list[BaseException] = []
 
-    def run(self, duration: float) -> dict[str, int]:
-        """Break connections for so many seconds; answers how many things went wrong."""
-        with Client(self.dsn) as client, psycopg.connect(self.dsn, autocommit=True) as conn:
-            conn.execute("create table effect (key text)")
-            client.create_queue("q", visibility_timeout=timedelta(seconds=5), max_attempts=1000)
-            self._producing.set()
-            self._consuming.set()
-            producers = [self._thread(self._produce, number) for number in range(PRODUCERS)]
-            consumers = [self._thread(self._consume, number) for number in range(CONSUMERS)]
-            self._break(time.monotonic() + duration)
-            self._producing.clear()
-            for thread in producers:
-                thread.join()
-            wait_until(lambda: scalar(conn, "select count(*) from pgq_sql.job") == 0, 60)
-            self._consuming.clear()
-            for thread in consumers:
-                thread.join()
-            if self._errors:
-                raise self._errors[0]
-            ((effects, keys),) = conn.execute("select count(*), count(distinct key) from effect")
-        assert isinstance(effects, int)
-        assert isinstance(keys, int)
-        return {"lost": self.enqueued - keys, "done twice": effects - keys}
+    @property
+    def enqueued(self):
+        return len(self.ledger.committed)
 
-    def _thread(self, act: Callable[[int], None], number: int) -> threading.Thread:
-        def guarded() -> None:
+    def run(self, duration):
+        """Injects network faults for `duration` seconds and returns the violation counts."""
+        with Client(self.proxy.dsn) as client, psycopg.connect(self.dsn, autocommit=True) as conn:
+            prepare(conn)
+            with self.pool.running({"claimer": (3, claimer(self.ledger, client, max_batch=5))}):
+                with self.pool.running({"producer": (3, partial(self._enqueue, client))}):
+                    self._inject_faults(time.monotonic() + duration)
+                self.pool.wait_until_drained()
+            _, effects = read_state(conn)
+        return {
+            "lost": len(self.ledger.committed.keys() - set(effects)),
+            "done twice": len(effects) - len(set(effects)),
+        }
+
+    def _enqueue(self, client, _conn, _rng):
+        """Uses the client's own connections, so that the run also tests their replacement."""
+        (number,) = self.ledger.next_numbers(1)
+        options = {"dedup_key": str(number), "dedup_for": DEDUP_WINDOW} if self.keyed else {}
+        while number not in self.ledger.committed:
             try:
-                act(number)
-            except BaseException as error:
-                self._errors.append(error)
+                job = client.enqueue(QUEUE, number, **options)
+                self.ledger.record_commit({number: job.job_id})
+            except psycopg.OperationalError:
+                self.repeated += 1
 
-        thread = threading.Thread(target=guarded)
-        thread.start()
-        return thread
-
-    def _produce(self, number: int) -> None:
-        with Client(self.proxy.dsn) as client:
-            window = WINDOW if self.keyed else None
-            count = 0
-            while self._producing.is_set():
-                key = f"{number}/{count}"
-                while True:
-                    try:
-                        client.enqueue(
-                            "q", key, dedup_key=key if self.keyed else None, dedup_for=window
-                        )
-                        break
-                    except psycopg.OperationalError:
-                        self.repeated += 1
-                count += 1
-                self.enqueued += 1
-
-    def _consume(self, _number: int) -> None:
-        """The effect is in the transaction of the ack, so both count or none."""
-        while self._consuming.is_set():
-            with suppress(psycopg.OperationalError), psycopg.connect(self.proxy.dsn) as conn:
-                while self._consuming.is_set():
-                    claim = "select job_id, token, payload #>> '{}' from pgq_sql.claim('q', 'w', 5)"
-                    jobs = conn.execute(claim).fetchall()
-                    conn.commit()
-                    for job_id, token, key in jobs:
-                        if scalar(conn, "select pgq_sql.ack(%s, %s)", job_id, token) == "acked":
-                            conn.execute("insert into effect values (%s)", [key])
-                        conn.commit()
-                    if not jobs:
-                        time.sleep(0.01)
-
-    def _break(self, ends: float) -> None:
-        rng = random.Random(f"retrying/{self.seed}")
-        while time.monotonic() < ends and not self._errors:
-            match rng.choice(["cut", "trap", "trap", "slow"]):
-                case "cut":
+    def _inject_faults(self, deadline):
+        rng = self.rng
+        while time.monotonic() < deadline:
+            match rng.choice(["disconnect", "drop", "drop", "delay"]):
+                case "disconnect":
                     self.proxy.cut(reset=rng.random() < 0.5)
-                case "trap":
-                    # The call is carried out, and the answer lost; or it never arrives.
-                    text = rng.choice(["enqueue", "ack", "COMMIT"])
-                    self.proxy.trap(text, carried_out=rng.random() < 0.7)
-                case _:
+                case "drop":  # the response if the call is carried out, otherwise the request
+                    statement = rng.choice(["enqueue", "ack", "COMMIT"])
+                    self.proxy.trap(statement, carried_out=rng.random() < 0.7)
+                case "delay":
                     self.proxy.delays = rng.uniform(0, 0.02), rng.uniform(0, 0.02)
             self.faults += 1
-            time.sleep(rng.uniform(0, 0.1))
+            self.pool.sleep(rng.uniform(0, 0.1))
         self.proxy.disarm()
         self.proxy.delays = 0.0, 0.0

@@ -1,47 +1,24 @@
-"""A mixed load for as long as one likes, with faults, and a snapshot that is held in its middle.
+"""Runs a long mixed workload with killed sessions, server crashes and a long-lived snapshot."""
 
-Producers note what they enqueue in the transaction that does it, and consumers what they have
-done in the transaction of their ack. So the books can be balanced in the database at the end.
-"""
-
-from __future__ import annotations
-
-import random
 import time
-from collections import Counter
-from dataclasses import dataclass, field
-from functools import partial
-from typing import TYPE_CHECKING
+from typing import NamedTuple
 
-import psycopg
+from harness.load import server_ledger
+from harness.load.actor_pool import ActorPool
+from harness.load.actors import SessionKiller, begin, columns, create_queue, rows
 
-from harness.load.actor_pool import Stage
-from support.servers import install, wait_until
-from support.sql import scalar
-
-if TYPE_CHECKING:
-    from harness.load.actor_pool import Actor
-    from support.private_server import PrivateServer
-    from support.servers import Connection
-
-BACKLOG = 5000
-"""Producers pause while there are more jobs."""
-
-BOOKS = """
-create table wanted (job_id bigint);
-create table effect (job_id bigint);
-"""
+MAX_BACKLOG = 5000
+"""Producers pause while more jobs than this are queued."""
 
 QUEUES = {
-    "plain": "",
-    "kept": "keep_done => '1 min'",
-    "lines": "group_limit => 2",
-    "trees": "",
-    "ticks": "",
+    "plain": {},
+    "kept": {"keep_done": "1 min"},
+    "grouped": {"group_limit": 2},
+    "trees": {},
+    "ticks": {},
 }
-"""By name, their settings."""
 
-LOADS = {
+ENQUEUES = {
     "batches": (
         "enqueue_many('plain', array_fill('{\"n\": 1}'::jsonb, '{100}'),"
         " priorities => array(select i % 3 from generate_series(1, 100) i))"
@@ -51,176 +28,117 @@ LOADS = {
         " delays => array(select random() * interval '5 s' from generate_series(1, 50)))"
     ),
     "groups": (
-        "enqueue_many('lines', array_fill('{\"n\": 3}'::jsonb, '{50}'),"
+        "enqueue_many('grouped', array_fill('{\"n\": 3}'::jsonb, '{50}'),"
         " group_keys => array(select 'g' || (random() * 200)::int from generate_series(1, 50)))"
     ),
     "trees": ('enqueue_tree(\'{"queue": "trees", "children": [{}, {}, {"children": [{}, {}]}]}\')'),
     "keys": "enqueue('plain', dedup_key => 'k' || (random() * 20)::int, dedup_for => '1 s')",
 }
-"""What producers do, each as often as the others."""
 
 SAMPLE = """
-select (select count(*) from effect),
+select (select count(*) from ledger.effect),
+  (select count(*) from pgq_sql.job),
   pg_total_relation_size('pgq_sql.job'),
   (select sum(pg_total_relation_size(oid))::bigint from pg_class
    where relnamespace = 'pgq_sql'::regnamespace and relkind = 'r')
 """
 
 
-BALANCE = {
-    "jobs": "select count(*) from wanted",
-    "runs by the schedule": (
-        "select count(*) from (select job_id from effect except select job_id from wanted) t"
-    ),
-    "jobs lost": (
-        "select count(*) from (select job_id from wanted except select job_id from effect) l"
-    ),
-    "effects doubled": "select count(*) - count(distinct job_id) from effect",
-    "jobs dead": "select count(*) from pgq_sql.dead_job",
-}
+class Sample(NamedTuple):
+    seconds: float
+    completed: int
+    backlog: int
+    job_table_bytes: int
+    total_bytes: int
 
 
-@dataclass
-class Course:
-    """What was seen as time went on, in seconds and bytes."""
+class Soak:
+    """One run in a freshly installed database on a private server."""
 
-    at: list[float] = field(default_factory=list)
-    done: list[int] = field(default_factory=list)
-    job_table: list[int] = field(default_factory=list)
-    all_tables: list[int] = field(default_factory=list)
-    restarts: list[float] = field(default_factory=list)
-    held: tuple[float, float] = (0, 0)
-    """When there was a snapshot; a new one after a crash."""
-
-    def size(self, part: float) -> int:
-        """MB of all tables at a part of the time."""
-        return round(self.all_tables[min(round(part * len(self.at)), len(self.at) - 1)] / 1e6)
-
-    def rate(self, start: float, end: float) -> float:
-        """Jobs a second in a part of the time: 0 is its beginning, 1 its end."""
-        first, last = (min(round(p * len(self.at)), len(self.at) - 1) for p in (start, end))
-        return (self.done[last] - self.done[first]) / (self.at[last] - self.at[first])
-
-
-class Soak(Stage):
-    """One run on a server of its own."""
-
-    def __init__(self, private: PrivateServer, dbname: str, seed: int, duration: float) -> None:
-        server = private.server
-        super().__init__(server.dsn(dbname, server.owner), seed, deadly=True)
+    def __init__(self, private, dsn, seed, duration):
         self.private = private
         self.duration = duration
-        self.course = Course()
-        self.calls: Counter[str] = Counter()
-        self._backlog = 0
-        self._began = 0.0
+        self.pool = ActorPool(dsn, seed)
+        self.killer = SessionKiller(max_interval=2.3)
+        self.snapshot_span = (duration / 3, duration * 2 / 3)
+        self.samples = []
+        self.crash_times = []
+        self._started = 0.0
 
-    def run(self, *, restarts: int) -> dict[str, int]:
-        """Play, let all come to its end, and answer what is wrong."""
-        install(self.dsn)
-        with psycopg.connect(self.dsn, autocommit=True) as conn:
-            conn.execute(BOOKS)
+    def run(self, *, crashes):
+        """Returns the ledger's totals, in which the schedule's jobs count as `unrecorded`."""
+        with self.pool.connect() as conn:
+            server_ledger.create(conn)
             for name, settings in QUEUES.items():
-                options = ", ".join(["visibility_timeout => '5 s'", *filter(None, [settings])])
-                conn.execute(f"select pgq_sql.create_queue('{name}', {options})".encode())
+                create_queue(conn, name, lease=5, **settings)
             conn.execute("select pgq_sql.schedule('tick', 'ticks', every => '1 s')")
-        cast: dict[str, tuple[int, Actor]] = {
-            "producer": (2, self.produce),
-            "claimer": (4, self.consume),
-            "killer": (1, self.torment),
-            "sampler": (1, self.sample),
-            "reader": (1, self.hold_a_snapshot),
-            "operator": (int(restarts > 0), partial(self.restart, restarts)),
+        actors = {
+            "producer": (2, self._produce),
+            "killer": (1, self.killer),
+            "sampler": (1, self._sample),
+            "reader": (1, self._hold_snapshot),
         }
-        self._began = time.monotonic()
-        self.play(cast, self.duration, lambda: False)
-        return self._balance()
+        self._started = time.monotonic()
+        with self.pool.running({"claimer": (4, consume)}):
+            with self.pool.running(actors):
+                for number in range(1, crashes + 1):
+                    self.pool.sleep(self.duration * number / (crashes + 1) - self._elapsed())
+                    self.crash_times.append(self._elapsed())
+                    self.private.restart("immediate")
+                self.pool.sleep(self.duration - self._elapsed())
+            with self.pool.connect() as conn:
+                conn.execute("select pgq_sql.unschedule('tick')")
+                self.pool.wait_until_drained()
+                return server_ledger.totals(conn)
 
-    def produce(self, conn: Connection, rng: random.Random) -> None:
-        if self._backlog > BACKLOG:
+    def _elapsed(self):
+        return time.monotonic() - self._started
+
+    def _produce(self, conn, rng):
+        """Enqueues in one statement, so that round trips do not limit the measured throughput."""
+        if self.samples and self.samples[-1].backlog > MAX_BACKLOG:
             time.sleep(0.05)
             return
-        load = rng.choice([*LOADS])
         conn.execute(
-            f"with made as (select * from pgq_sql.{LOADS[load]})"
-            " insert into wanted select job_id from made"
-            " where coalesce(to_jsonb(made) ->> 'outcome', 'inserted') = 'inserted'".encode()
-        )
-        self.calls[load] += 1
-
-    def consume(self, conn: Connection, rng: random.Random) -> None:
-        queue = rng.choice([*QUEUES])
-        claimed = conn.execute("select job_id, token from pgq_sql.claim(%s, 'soak', 100)", [queue])
-        jobs = claimed.fetchall()
-        if not jobs:
-            time.sleep(0.01)
-            return
-        failed = [job for job in jobs if rng.random() < 0.03]
-        done = [job for job in jobs if job not in failed]
-        if failed:
-            conn.execute(
-                "select pgq_sql.retry(u.id, u.token, delay => '1 s')"
-                " from unnest(%s::bigint[], %s::bigint[]) u (id, token)",
-                [[i for i, _ in failed], [token for _, token in failed]],
-            )
-        conn.execute(
-            "insert into effect select job_id from pgq_sql.ack_many(%s::bigint[], %s::bigint[])"
-            " where outcome = 'acked'",
-            [[i for i, _ in done], [token for _, token in done]],
+            f"with jobs as (select * from pgq_sql.{rng.choice([*ENQUEUES.values()])})"
+            " insert into ledger.enqueued select job_id from jobs"
+            " where coalesce(to_jsonb(jobs) ->> 'outcome', 'inserted') = 'inserted'"
         )
 
-    def torment(self, conn: Connection, rng: random.Random) -> None:
-        self.kill(conn, rng)
-        time.sleep(rng.uniform(0, 2))
-
-    def restart(self, times: int, _conn: Connection, _rng: random.Random) -> None:
-        """A crash of the server, so many times in all."""
-        due = (len(self.course.restarts) + 1) / (times + 1) * self.duration
-        if time.monotonic() - self._began > due and len(self.course.restarts) < times:
-            self.course.restarts.append(time.monotonic() - self._began)
-            self.private.restart("immediate")
-        time.sleep(0.1)
-
-    def hold_a_snapshot(self, conn: Connection, _rng: random.Random) -> None:
-        """In the middle third, as a backup or a report would."""
-        now = time.monotonic() - self._began
-        if not self.duration / 3 < now < self.duration * 2 / 3:
+    def _hold_snapshot(self, conn, _rng):
+        """Blocks vacuum as a backup would. After a crash, the next call takes a new snapshot."""
+        start, end = self.snapshot_span
+        if not start < self._elapsed() < end:
             time.sleep(0.1)
             return
-        since = self.course.held[0] or now
-        conn.execute("begin isolation level repeatable read")
-        while self.going() and now < self.duration * 2 / 3:
-            conn.execute("select from wanted limit 1")
-            self.course.held = (since, now)
-            time.sleep(0.1)
-            now = time.monotonic() - self._began
+        begin(conn, "repeatable read")
+        while self._elapsed() < end:
+            conn.execute("select from ledger.enqueued limit 1")
+            self.pool.sleep(0.1)
         conn.execute("commit")
 
-    def sample(self, conn: Connection, _rng: random.Random) -> None:
-        (sizes,) = conn.execute(SAMPLE).fetchall()
-        done, job_table, all_tables = (int(str(size)) for size in sizes)
-        self._backlog = number(conn, "select count(*) from pgq_sql.job")
-        self.course.at.append(time.monotonic() - self._began)
-        self.course.done.append(done)
-        self.course.job_table.append(job_table)
-        self.course.all_tables.append(all_tables)
+    def _sample(self, conn, _rng):
+        values = conn.execute(SAMPLE).fetchone()
+        self.samples.append(Sample(self._elapsed(), *values))
         time.sleep(min(1.0, self.duration / 50))
 
-    def _balance(self) -> dict[str, int]:
-        """No more faults: all has to come to its end, and to be there once."""
-        with psycopg.connect(self.dsn, autocommit=True) as conn:
-            conn.execute("select pgq_sql.unschedule('tick')")
-            rng = random.Random(self.seed)
 
-            def is_empty() -> bool:
-                self.consume(conn, rng)
-                return scalar(conn, "select count(*) from pgq_sql.job") == 0
-
-            wait_until(is_empty, 120, message="an empty queue")
-            return {name: number(conn, query) for name, query in BALANCE.items()}
-
-
-def number(conn: Connection, query: str) -> int:
-    value = scalar(conn, query)
-    assert isinstance(value, int)
-    return value
+def consume(conn, rng):
+    """Claims a batch, retries 3% of its jobs and acks the others."""
+    queue = rng.choice([*QUEUES])
+    leases = rows(conn, "select job_id, token from pgq_sql.claim(%s, 'soak', 100)", queue)
+    if not leases:
+        time.sleep(0.01)
+        return
+    failed = [lease for lease in leases if rng.random() < 0.03]
+    if failed:
+        conn.execute(
+            "select pgq_sql.retry(u.id, u.token, delay => '1 s')"
+            " from unnest(%s::bigint[], %s::bigint[]) u (id, token)",
+            columns(failed),
+        )
+    conn.execute(
+        "insert into ledger.effect select job_id"
+        " from pgq_sql.ack_many(%s::bigint[], %s::bigint[]) where outcome = 'acked'",
+        columns([lease for lease in leases if lease not in failed]),
+    )

@@ -1,34 +1,20 @@
-"""One run of many producers and claimers that misbehave, and what came of it.
-
-`Plan` says who takes part, `stress_actors` what they do, `stress_ledger` what is counted. The seed
-fixes the plan and what each actor does, not how they interleave.
-"""
-
-from __future__ import annotations
+"""Checks that concurrent transactions cannot lose, duplicate or strand a job of a plain queue."""
 
 import random
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING
 
-import psycopg
-
-from harness.load.actor_pool import Stage
-from harness.load.stress_actors import ACTORS, QUEUE, claim_all, rows
-from harness.load.stress_faults import SLOW_SPOTS, Change
-from harness.load.stress_ledger import Ledger, Stray
+from harness.load import stress_actors as actors
+from harness.load.actor_pool import ActorPool
+from harness.load.actors import ISOLATION, Producer, SessionKiller, create_queue, job_ids, rows
+from harness.load.stress_faults import PAUSES
+from harness.load.stress_ledger import SkippedJob, StressLedger
 from support.injection import NO_SWEEP, inject
-
-if TYPE_CHECKING:
-    from harness.load.actor_pool import Actor
-    from support.servers import Connection
-
-ISOLATION = ("read committed", "repeatable read", "serializable")
 
 
 @dataclass(frozen=True)
 class Plan:
-    """What a run is made of. Times are in seconds."""
+    """The parameters of a run. Times are in seconds."""
 
     seed: int
     duration: float = 4.0
@@ -37,10 +23,10 @@ class Plan:
     holders: int = 0
     """Sessions that hold a snapshot or an idle transaction."""
     killers: int = 0
-    """Sessions that end or cancel producers and claimers."""
+    """Sessions that terminate or cancel producers and claimers."""
     sweepers: int = 0
     renewers: int = 0
-    """Sessions that send heartbeats for what others work on."""
+    """Sessions that send heartbeats for the leases of other sessions."""
     longest_hold: float = 0.8
     """A fifth of the producers' transactions stay open up to this long."""
     produce_isolation: tuple[str, ...] = ("read committed", *ISOLATION)
@@ -51,21 +37,19 @@ class Plan:
     work: float = 0.1
     """Half of the batches take up to this long."""
     abandon: float = 0.0
-    """How often a claimer forgets its leases."""
+    """The probability that a claimer never settles a batch."""
     visibility_timeout: float = 600.0
     max_attempts: int = 1_000_000
     priorities: tuple[int, ...] = (0, 0, 0, 7)
     sweeps: bool = True
-    """Without, what a mark has passed wrongly is never found: the faults show."""
-    slow_spots: bool = False
-    """Pauses inside the engine, where a race would have to happen."""
-    patience: float = 30.0
-    """How long the jobs that are left may take to come, once all is quiet."""
-    stop_at_fault: bool = False
+    """Disabling sweeps exposes watermark bugs, because nothing recovers a skipped job."""
+    pauses: bool = False
+    """Whether to inject random pauses into the engine's race windows."""
+    drain_timeout: float = 30.0
+    stop_at_violation: bool = False
 
     @classmethod
-    def drawn(cls, seed: int, duration: float) -> Plan:
-        """A plan that a seed chooses."""
+    def from_seed(cls, seed, duration):
         rng = random.Random(f"plan/{seed}")
         sweeps = rng.random() < 0.4
         plan = cls(
@@ -85,7 +69,7 @@ class Plan:
             work=rng.choice([0, 0.1, 0.5]),
             priorities=rng.choice([(0,), (0, 0, 0, 7), tuple(range(-3, 8))]),
             sweeps=sweeps,
-            slow_spots=rng.random() < 0.5,
+            pauses=rng.random() < 0.5,
         )
         if not sweeps:
             return plan
@@ -98,75 +82,85 @@ class Plan:
             max_attempts=rng.choice([3, 1_000_000]),
         )
 
-    def __str__(self) -> str:
-        """What differs from the usual."""
-        usual = Plan(self.seed)
-        told = (f"{k}={v}" for k, v in vars(self).items() if v != getattr(usual, k))
-        return f"seed={self.seed} " + " ".join(told)
 
+class Stress:
+    """One run in a freshly installed database, optionally with injected faults."""
 
-class Stress(Stage):
-    """A run of a plan against a fresh database with the schema."""
-
-    def __init__(self, dsn: str, plan: Plan, *faults: Change) -> None:
-        super().__init__(dsn, plan.seed, deadly=plan.killers > 0)
+    def __init__(self, dsn, plan, *faults):
         self.plan = plan
         self.faults = faults
-        self.ledger = Ledger()
+        self.pool = ActorPool(dsn, plan.seed, reconnect=plan.killers > 0)
+        self.ledger = StressLedger(sweeps=plan.sweeps)
+        self.killer = SessionKiller()
+        self.producer = Producer(
+            partial(actors.enqueue, self),
+            self.ledger,
+            isolation=plan.produce_isolation,
+            max_calls=4,
+            savepoint_rate=0.2,
+            max_pause=min(0.15, plan.longest_hold),
+            longest_hold=plan.longest_hold,
+        )
 
-    def run(self) -> Ledger:
-        """To the end: the actors stop, and one last claimer takes all that can be had."""
-        with psycopg.connect(self.dsn, autocommit=True) as conn:
+    def run(self):
+        """Runs the actors, drains the queue, and returns the job ids for each violation."""
+        plan = self.plan
+        roles = {
+            "producer": (plan.producers, partial(actors.produce, self)),
+            "claimer": (plan.claimers, partial(actors.consume, self)),
+            "renewer": (plan.renewers, partial(actors.renew, self)),
+            "watcher": (1, partial(actors.watch, self)),
+            "holder": (plan.holders, actors.hold),
+            "sweeper": (plan.sweepers, actors.sweep),
+            "killer": (plan.killers, self.killer),
+        }
+        with self.pool.connect() as conn:
             self._prepare(conn)
-            self.play(
-                self._cast(),
-                self.plan.duration,
-                lambda: self.plan.stop_at_fault and self.ledger.faulty(),
-            )
-            claim_all(self, conn, random.Random(self.plan.seed))
-            self._look_at_what_is_left(conn)
-        return self.ledger
+            with self.pool.running(roles):
+                self.pool.sleep(
+                    plan.duration,
+                    until=lambda: plan.stop_at_violation and self.ledger.has_early_violation(),
+                )
+            actors.drain(self, conn)
+            self._record_final_state(conn)
+        return self.ledger.violations()
 
-    def _prepare(self, conn: Connection) -> None:
-        conn.execute(
-            "select pgq_sql.create_queue(%s, max_attempts => %s, retry_delay => '0',"
-            " visibility_timeout => make_interval(secs => %s))",
-            [QUEUE, self.plan.max_attempts, self.plan.visibility_timeout],
-        )
-        # Faults first: a pause may stand where a fault has its place.
-        changes = [*self.faults]
-        if not self.plan.sweeps:
-            changes.append(NO_SWEEP)
-        if self.plan.slow_spots:
-            changes += SLOW_SPOTS
-        inject(conn, *changes)
-
-    def _cast(self) -> dict[str, tuple[int, Actor]]:
-        counts = {
-            "producer": self.plan.producers,
-            "claimer": self.plan.claimers,
-            "holder": self.plan.holders,
-            "renewer": self.plan.renewers,
-            "sweeper": self.plan.sweepers,
-            "watcher": 1,
+    def figures(self):
+        return {
+            "jobs": len(self.ledger.committed),
+            "leases": len(self.ledger.claims),
+            "sessions killed": self.killer.kills,
         }
-        cast: dict[str, tuple[int, Actor]] = {
-            kind: (count, partial(ACTORS[kind], self)) for kind, count in counts.items()
-        }
-        cast["killer"] = (self.plan.killers, self.kill)
-        return cast
 
-    def _look_at_what_is_left(self, conn: Connection) -> None:
+    def events(self, job_id):
+        """Returns what the ledger holds about a job, for diagnosing a violation."""
         ledger = self.ledger
-        query = (
-            "select id, lease_until > clock_timestamp(), token, enqueued_at, run_at"
-            " from pgq_sql.job"
-        )
-        for job_id, running, token, enqueued_at, run_at in rows(conn, query):
-            ledger.left.add(job_id)
-            if not running:
-                stamp = enqueued_at if token == 0 else run_at
-                stray = Stray(job_id, stamp, run_at, token, excusable=not self.plan.sweeps)
-                ledger.strays.setdefault(job_id, stray)
-        ledger.kills = self.kills
-        ledger.dead = {i for (i,) in rows(conn, "select id from pgq_sql.dead_job")}
+        records = {"lease": ledger.leases, "acks": ledger.acked, "visible by": ledger.visible_by}
+        events = [
+            f"token {token}, {name}: {value}"
+            for name, by_lease in records.items()
+            for (other, token), value in by_lease.items()
+            if other == job_id
+        ]
+        return [*events, f"dead: {job_id in ledger.dead}, skipped: {ledger.skipped.get(job_id)}"]
+
+    def _prepare(self, conn):
+        plan = self.plan
+        settings = {"max_attempts": plan.max_attempts, "retry_delay": "0"}
+        create_queue(conn, actors.QUEUE, plan.visibility_timeout, **settings)
+        # Faults come first, because one that redefines a function would remove its pauses.
+        inject(conn, *self.faults)
+        if not plan.sweeps:
+            inject(conn, NO_SWEEP)
+        if plan.pauses:
+            inject(conn, *PAUSES)
+
+    def _record_final_state(self, conn):
+        not_running = """
+            select id, case when token = 0 then enqueued_at else run_at end, run_at, token
+            from pgq_sql.job where (lease_until > clock_timestamp()) is not true
+        """
+        for job_id, *position in rows(conn, not_running):
+            self.ledger.skipped.setdefault(job_id, SkippedJob(*position))
+        self.ledger.unfinished = job_ids(conn, "job")
+        self.ledger.dead = job_ids(conn, "dead_job")

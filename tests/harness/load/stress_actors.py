@@ -1,85 +1,34 @@
-"""Who takes part in a stress run: producers, claimers, and those that make it hard for them."""
-
-from __future__ import annotations
+"""The actors of a stress run."""
 
 import time
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
 
 import psycopg
 from psycopg.errors import SerializationFailure
 
-from harness.load.stress_ledger import Lease, Stray
+from harness.load.actors import begin, columns, maybe_sleep, rows
+from harness.load.stress_ledger import Lease, SkippedJob
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    import random
-    from datetime import datetime
-
-    from harness.load.stress import Stress
-    from support.servers import Connection
-
-    StressActor = Callable[[Stress, Connection, random.Random], None]
-
 QUEUE = "stress"
+SETTLED = ("acked", "retried", "released")
 
 
-def rows(conn: Connection, query: str, *params: object) -> list[tuple[Any, ...]]:
-    return conn.execute(query.encode(), params).fetchall()
+def produce(stress, conn, rng):
+    jobs = stress.producer(conn, rng)
+    record_visible(stress.ledger, conn, [(job_id, 0) for job_id in jobs])
 
 
-def clock(conn: Connection) -> datetime:
-    now: datetime = rows(conn, "select clock_timestamp()")[0][0]
-    return now
-
-
-def begin(conn: Connection, isolation: str) -> None:
-    conn.execute(f"begin isolation level {isolation}".encode())
-
-
-def produce(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """A transaction that enqueues, dawdles, and commits or not."""
-    plan, ledger = stress.plan, stress.ledger
-    begin(conn, rng.choice(plan.produce_isolation))
-    try:
-        ids: list[int] = []
-        for _ in range(rng.randint(1, 4)):
-            if rng.random() < 0.2:
-                conn.execute("savepoint s")
-                enqueue(stress, conn, rng)
-                conn.execute("rollback to savepoint s")
-            ids += enqueue(stress, conn, rng)
-            if rng.random() < 0.3:
-                time.sleep(rng.uniform(0, min(0.15, plan.longest_hold)))
-        if rng.random() < 0.2:
-            time.sleep(rng.uniform(0, plan.longest_hold))
-        if rng.random() < 0.15:
-            conn.execute("rollback")
-            return
-    except SerializationFailure:
-        conn.execute("rollback")
-        return
-    try:
-        conn.execute("commit")
-    except SerializationFailure:
-        conn.execute("rollback")
-        return
-    except psycopg.OperationalError:
-        with ledger.lock:
-            ledger.unsure.update(ids)
-        raise
+def record_visible(ledger, conn, leases):
+    now = scalar(conn, "select clock_timestamp()")
     with ledger.lock:
-        ledger.committed.update(ids)
-    now = clock(conn)
-    with ledger.lock:
-        ledger.visible_by.update({(job_id, 0): now for job_id in ids})
+        ledger.visible_by.update(dict.fromkeys(leases, now))
 
 
-def enqueue(stress: Stress, conn: Connection, rng: random.Random) -> list[int]:
+def enqueue(stress, conn, rng):
     priority = rng.choice(stress.plan.priorities)
     delay = rng.choice([None, None, None, "0", "30 ms", "200 ms"])
     if rng.random() < 0.7:
-        made = rows(
+        inserted = rows(
             conn,
             "select job_id from pgq_sql.enqueue(%s, '{}', priority => %s, delay => %s)",
             QUEUE,
@@ -88,7 +37,7 @@ def enqueue(stress: Stress, conn: Connection, rng: random.Random) -> list[int]:
         )
     else:
         n = rng.randint(1, 5)
-        made = rows(
+        inserted = rows(
             conn,
             "select job_id from pgq_sql.enqueue_many(%s, array_fill('{}'::jsonb, array[%s]),"
             " priorities => %s::int[], delays => %s::interval[])",
@@ -97,11 +46,11 @@ def enqueue(stress: Stress, conn: Connection, rng: random.Random) -> list[int]:
             [rng.choice(stress.plan.priorities) for _ in range(n)],
             [delay] * n,
         )
-    return [job_id for (job_id,) in made]
+    return dict.fromkeys(job_id for (job_id,) in inserted)
 
 
-def consume(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """A transaction that claims, and another that settles what it got."""
+def consume(stress, conn, rng):
+    """Claims a batch in one transaction and settles it in another."""
     isolation = rng.choice(stress.plan.claim_isolation)
     begin(conn, isolation)
     try:
@@ -109,8 +58,7 @@ def consume(stress: Stress, conn: Connection, rng: random.Random) -> None:
             conn.execute("select")  # the snapshot is taken here
             time.sleep(rng.uniform(0, 0.3))
         leases = claim(stress, conn, rng.randint(1, 20))
-        if rng.random() < 0.4:
-            time.sleep(rng.uniform(0, 0.1))
+        maybe_sleep(rng, 0.4, 0.1)
         if rng.random() < stress.plan.claim_rollback:
             conn.execute("rollback")
             return
@@ -118,90 +66,73 @@ def consume(stress: Stress, conn: Connection, rng: random.Random) -> None:
     except SerializationFailure:
         conn.execute("rollback")
         return
-    with stress.ledger.lock:
-        stress.ledger.claims.update(leases.keys())
-        stress.ledger.leases.update(leases)
+    stress.ledger.record_claims(leases)
     if not leases:
         time.sleep(rng.uniform(0, 0.03))
     elif rng.random() >= stress.plan.abandon:
-        settle(stress, conn, rng, [*leases])
+        process(stress, conn, rng, [*leases])
 
 
-def claim(stress: Stress, conn: Connection, n: int) -> dict[tuple[int, int], Lease]:
+def claim(stress, conn, n):
     query = "select job_id, token, observed_at, lease_until from pgq_sql.claim(%s, 'stress', %s)"
     return {(i, token): Lease(seen, until) for i, token, seen, until in rows(conn, query, QUEUE, n)}
 
 
-def settle(
-    stress: Stress, conn: Connection, rng: random.Random, leases: list[tuple[int, int]]
-) -> None:
+def process(stress, conn, rng, leases):
     plan, ledger = stress.plan, stress.ledger
     with ledger.lock:
-        ledger.held[id(conn)] = leases
-    if rng.random() < 0.5:
-        time.sleep(rng.uniform(0, plan.work))
-    usual = 1 - plan.retry - plan.release
-    weights = [usual, plan.retry, plan.release]
-    verb = rng.choices(["ack_many", "retry_many", "release_many"], weights)[0]
+        ledger.held[conn] = leases
+    maybe_sleep(rng, 0.5, plan.work)
+    ack_rate = 1 - plan.retry - plan.release
+    weights = [ack_rate, plan.retry, plan.release]
+    function = rng.choices(["ack_many", "retry_many", "release_many"], weights)[0]
     try:
-        finish(stress, conn, verb, leases)
+        settle(stress, conn, function, leases)
     finally:
         with ledger.lock:
-            del ledger.held[id(conn)]
+            del ledger.held[conn]
 
 
-def finish(stress: Stress, conn: Connection, verb: str, leases: list[tuple[int, int]]) -> None:
+def settle(stress, conn, function, leases):
     ledger = stress.ledger
-    ids = [job_id for job_id, _ in leases]
     with ledger.lock:
         for job_id, token in leases:
-            ledger.leases[job_id, token].over = verb != "ack_many"
+            ledger.leases[job_id, token].returned = function != "ack_many"
     try:
-        query = f"select ordinal, outcome from pgq_sql.{verb}(%s, %s)"
-        answers = rows(conn, query, *columns(leases))
+        query = f"select ordinal, outcome from pgq_sql.{function}(%s, %s)"
+        outcomes = rows(conn, query, *columns(leases))
     except psycopg.OperationalError:
-        with ledger.lock:
-            ledger.unsure.update(ids)
+        ledger.record_in_doubt(dict(leases))
         raise
-    settled = [leases[place - 1] for place, outcome in answers if outcome in ENDS]
-    if verb == "ack_many":
+    settled = [leases[ordinal - 1] for ordinal, outcome in outcomes if outcome in SETTLED]
+    if function == "ack_many":
         with ledger.lock:
             ledger.acked.update(settled)
     elif settled:
-        now = clock(conn)
-        with ledger.lock:
-            ledger.visible_by.update(dict.fromkeys(settled, now))
+        record_visible(ledger, conn, settled)
 
 
-ENDS = ("acked", "retried", "released")
+def drain(stress, conn):
+    """Acks every job that a claim finds after the actors have stopped. The rest is stranded.
 
-
-def columns(leases: list[tuple[int, int]]) -> list[list[int]]:
-    return [[job_id for job_id, _ in leases], [token for _, token in leases]]
-
-
-def claim_all(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """Once all is quiet, one claimer takes what there is: what it does not find is stranded.
-
-    With sweeps it waits for what they bring back; without, only for jobs that are not due yet.
+    Waits for jobs that are not yet due and, if sweeps are enabled, for those that they recover.
     """
-    more = "lease_until is null and run_at > now()"
+    pending = "lease_until is null and run_at > now()"
     if stress.plan.sweeps:
-        more = "lease_until is null or lease_until < now() + interval '10 s'"
-    ends = time.monotonic() + stress.plan.patience
-    waiting: object = True
-    while waiting and time.monotonic() < ends and not stress.ledger.faulty():
-        # Looked at before the claim: what becomes due in between, it finds.
-        waiting = scalar(conn, f"select exists (select from pgq_sql.job where {more})")
+        pending = "lease_until is null or lease_until < now() + interval '10 s'"
+    deadline = time.monotonic() + stress.plan.drain_timeout
+    waiting = True
+    while waiting and time.monotonic() < deadline and not stress.ledger.has_early_violation():
+        # Checked before the claim, which therefore finds any job that becomes due in between.
+        waiting = scalar(conn, f"select exists (select from pgq_sql.job where {pending})")
         while leases := claim(stress, conn, 1000):
-            stress.ledger.claims.update(leases.keys())
-            stress.ledger.leases.update(leases)
-            finish(stress, conn, "ack_many", [*leases])
-        watch(stress, conn, rng)
+            stress.ledger.record_claims(leases)
+            settle(stress, conn, "ack_many", [*leases])
+        watch(stress, conn)
 
 
-def hold(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """A snapshot, or an idle transaction that wrote elsewhere, for a while."""
+def hold(conn, rng):
+    """Holds a snapshot or a transaction id for up to 1.5 seconds."""
     if rng.random() < 0.5:
         begin(conn, "repeatable read")
         conn.execute("select count(*) from pgq_sql.job")
@@ -212,31 +143,32 @@ def hold(stress: Stress, conn: Connection, rng: random.Random) -> None:
     conn.execute("commit")
 
 
-def renew(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """Renews leases that their holders may be settling just now, as a worker's thread does."""
+def renew(stress, conn, rng):
+    """Renews leases that their holders may be settling concurrently, as a worker does."""
     ledger = stress.ledger
     with ledger.lock:
         batches = [*ledger.held.values()]
     if batches:
         leases = rng.choice(batches)
         query = "select ordinal, outcome, lease_until from pgq_sql.heartbeat_many(%s, %s)"
-        for place, outcome, until in rows(conn, query, *columns(leases)):
+        for ordinal, outcome, until in rows(conn, query, *columns(leases)):
             if outcome == "extended":
-                ledger.leases[leases[place - 1]].lease_until = until
+                ledger.leases[leases[ordinal - 1]].lease_until = until
     time.sleep(rng.uniform(0, 0.02))
 
 
-def sweep(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """What pg_cron would do, only more often."""
+def sweep(conn, rng):
+    """Sweeps as a pg_cron job would, but more often."""
     conn.execute("select count(*) from pgq_sql.sweep(%s)", [rng.choice([5, 1000])])
     time.sleep(rng.uniform(0, 1))
 
 
-def watch(stress: Stress, conn: Connection, rng: random.Random) -> None:
-    """Looks for jobs that a mark has passed: for no snapshot, and no mark in it, may there be any.
+def watch(stress, conn, _rng=None):
+    """Records jobs that lie below a watermark in the same snapshot.
 
-    Below a head there is nothing unclaimed (with sweeps there may be, for them to find), below a
-    tail nothing alive. Sees also what a lower mark, by a slower claimer, would put right again.
+    No live job may lie below a tail. With sweeps disabled, unclaimed jobs below a head are recorded
+    instead. Polling also catches a wrong watermark that a slower claimer later replaces with a
+    lower one.
     """
     bound, condition = ("tail", "") if stress.plan.sweeps else ("head", "and j.lease_until is null")
     found = rows(
@@ -251,17 +183,6 @@ def watch(stress: Stress, conn: Connection, rng: random.Random) -> None:
         f"  and (j.run_at, j.id) < (m.bound, m.bound_id) {condition}",
     )
     with stress.ledger.lock:
-        for job_id, stamp, run_at, token, seen_at in found:
-            stray = Stray(job_id, stamp, run_at, token, seen_at, not stress.plan.sweeps)
-            stress.ledger.strays.setdefault(job_id, stray)
+        for job_id, *position in found:
+            stress.ledger.skipped.setdefault(job_id, SkippedJob(*position))
     time.sleep(0.02)
-
-
-ACTORS: dict[str, StressActor] = {
-    "producer": produce,
-    "claimer": consume,
-    "holder": hold,
-    "renewer": renew,
-    "sweeper": sweep,
-    "watcher": watch,
-}

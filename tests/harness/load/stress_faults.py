@@ -5,7 +5,7 @@ from support.injection import Change, insert_at, redefine, replace_at, trigger, 
 PAUSE = "perform pg_sleep(random() * 0.3) where random() < 0.05;"
 """Simulates a backend that the operating system occasionally deschedules."""
 
-SLOW_SPOTS: list[Change] = [
+PAUSES: list[Change] = [
     # Before a producer takes its locks, and between reading a new run_at and storing it.
     insert_at("producer lock", PAUSE),
     insert_at(
@@ -23,20 +23,18 @@ SLOW_SPOTS: list[Change] = [
 ]
 
 FAULTS: dict[str, list[Change]] = {
-    "the clock is read before the slot's lock": [
+    "clock read before the bucket lock": [
         redefine(
             "_register_producer",
             "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
         ),
         replace_at("enqueue bucket check", ""),
     ],
-    "the mark is taken from jobs that can be locked": [
-        insert_at("watermark limit", "for update skip locked")
-    ],
-    "old snapshots write marks": [replace_at("maintenance isolation check", "if false")],
+    "watermark skips locked jobs": [insert_at("watermark limit", "for update skip locked")],
+    "old snapshot writes a watermark": [replace_at("maintenance isolation check", "if false")],
     # Treats every transaction below the snapshot's xmax as finished. But xmax is the newest
     # finished transaction plus one, and older transactions may still be open.
-    "the bound is the newest finished transaction": [
+    "horizon derived from xmax": [
         redefine(
             "_producer_horizon",
             """
@@ -50,7 +48,7 @@ FAULTS: dict[str, list[Change]] = {
     "open producers are ignored": [
         redefine("_producer_horizon", "return greatest($2, _time_bucket(_now()));")
     ],
-    "a tail passes open producers": [
+    "tail passes open producers": [
         redefine(
             "_producer_horizon",
             """
@@ -62,8 +60,8 @@ FAULTS: dict[str, list[Change]] = {
             """,
         )
     ],
-    "claims take what runs": [replace_at("claim lease check", "")],
-    "an expired lease is dropped": [
+    "claim ignores leases": [replace_at("claim lease check", "")],
+    "expired lease deletes the job": [
         trigger(
             "after update on job",
             "delete from job where id = new.id;",

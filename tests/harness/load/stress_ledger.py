@@ -1,136 +1,97 @@
-"""What a stress run keeps count of, and what it must not find.
+"""The ledger of a stress run and its invariants.
 
-Judged at the end, from what the callers were answered: while the run goes on, a thread may note a
-claim long after it happened.
+Most checks are conclusive only after the run, because a thread may record a response long after
+the server sent it. A lease is identified by (job id, token).
 """
 
-from __future__ import annotations
-
-import threading
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import pairwise
 
+from harness.load.ledger import Ledger
+
 OPEN_TOO_LONG = timedelta(seconds=1.9)
-"""A mark passes a producer that is open for two seconds; less a margin."""
+"""A watermark may pass a producer that has been open for two seconds. This leaves a margin."""
 
 
 @dataclass
 class Lease:
-    """What a claim answered; `over` once its holder has begun to give the job back."""
-
     observed_at: datetime
     lease_until: datetime
-    over: bool = False
+    returned: bool = False
+    """The holder has started to retry or release the job."""
 
 
 @dataclass
-class Stray:
-    """A job that is ready, but that no claim would find."""
+class SkippedJob:
+    """A ready job that no claim would find."""
 
-    job_id: int
-    stamp: datetime
-    """The clock reading that placed it, by enqueue, retry or release."""
+    queued_at: datetime
+    """The clock reading of the enqueue, retry or release that positioned the job."""
     run_at: datetime
     token: int
     seen_at: datetime | None = None
-    """By the watcher; the transaction that placed the job had committed by then."""
-    excusable: bool = True
-    """A mark may pass a job whose producer was open too long; no sweep may miss it."""
+    """When the watcher saw it. The transaction that positioned it had committed by then."""
 
 
 @dataclass
-class Ledger:
-    """Written by all actors, under `lock`."""
+class StressLedger(Ledger):
+    """A ledger keyed by job id. `in_doubt` includes jobs whose settlement got no response."""
 
-    lock: threading.Lock = field(default_factory=threading.Lock)
-    committed: set[int] = field(default_factory=set)
-    unsure: set[int] = field(default_factory=set)
-    """Of sessions that were killed before they were told what became of the job."""
-    acked: Counter[tuple[int, int]] = field(default_factory=Counter)
-    claims: Counter[tuple[int, int]] = field(default_factory=Counter)
+    sweeps: bool = True
+    acked: Counter = field(default_factory=Counter)
+    claims: Counter = field(default_factory=Counter)
     leases: dict[tuple[int, int], Lease] = field(default_factory=dict)
-    held: dict[int, list[tuple[int, int]]] = field(default_factory=dict)
-    """By session, what it is working on."""
+    held: dict = field(default_factory=dict)
+    """The leases that each connection is working on."""
     visible_by: dict[tuple[int, int], datetime] = field(default_factory=dict)
-    """The server's clock just after the commit that placed the job with this token."""
-    strays: dict[int, Stray] = field(default_factory=dict)
-    left: set[int] = field(default_factory=set)
+    """The server's clock just after the commit that positioned a job with this token."""
+    skipped: dict[int, SkippedJob] = field(default_factory=dict)
+    unfinished: set[int] = field(default_factory=set)
     dead: set[int] = field(default_factory=set)
-    kills: int = 0
 
-    @property
-    def done(self) -> set[int]:
-        return {job_id for job_id, _ in self.acked}
+    def record_claims(self, leases):
+        with self.lock:
+            self.claims.update(leases.keys())
+            self.leases.update(leases)
 
-    @property
-    def lost(self) -> set[int]:
-        return self.committed - self.done - self.left - self.dead - self.unsure
+    def violations(self):
+        """Returns the ids of the jobs that violate each invariant."""
+        found = {job_id for job_id, _ in self.acked} | self.unfinished | self.dead
+        return {
+            "lost": self.committed.keys() - found - self.in_doubt.keys(),
+            "unexpected": found - self.committed.keys() - self.in_doubt.keys(),
+            "duplicated": self._duplicated(),
+            "stranded": self._stranded(),
+        }
 
-    @property
-    def unexpected(self) -> set[int]:
-        return (self.done | self.left | self.dead) - self.committed - self.unsure
+    def has_early_violation(self):
+        """Runs the checks that are conclusive while the actors are still running."""
+        with self.lock:
+            return bool(self._stranded() or self._duplicated())
 
-    @property
-    def doubled(self) -> set[int]:
-        """Jobs that two claimants held at once, or that went on after their end."""
-        tokens: dict[int, list[int]] = defaultdict(list)
+    def _duplicated(self):
+        """Returns jobs that had two leases at once, finished twice, or ran after their ack."""
+        tokens = defaultdict(list)
         for job_id, token in sorted(self.claims):
             tokens[job_id].append(token)
         found = {job_id for (job_id, _), times in self.claims.items() if times > 1}
-        for job_id, held in tokens.items():
-            for one, other in pairwise(held):
-                lease = self.leases[job_id, one]
-                if not lease.over and self.leases[job_id, other].observed_at < lease.lease_until:
+        for job_id, issued in tokens.items():
+            for earlier, later in pairwise(self.leases[job_id, token] for token in issued):
+                if not earlier.returned and later.observed_at < earlier.lease_until:
                     found.add(job_id)
         ends = Counter(job_id for job_id, _ in self.acked.elements())
         ends.update(self.dead)
         found |= {job_id for job_id, times in ends.items() if times > 1}
         return found | {i for i, token in self.acked if i in tokens and tokens[i][-1] > token}
 
-    @property
-    def stranded(self) -> set[int]:
-        return {job_id for job_id in self.strays if not self._slow(self.strays[job_id])}
+    def _stranded(self):
+        """Returns the skipped jobs. Without sweeps, those of slow producers are expected."""
+        return {i for i in self.skipped if self.sweeps or not self._may_have_committed_late(i)}
 
-    @property
-    def slow(self) -> set[int]:
-        """Below a mark, but of producers that were open too long: sweeps are to find these."""
-        return self.strays.keys() - self.stranded
-
-    def _slow(self, stray: Stray) -> bool:
-        """Also if nobody knows when it was committed, because the session was killed."""
-        if not stray.excusable:
-            return False
-        times = [
-            t
-            for t in (stray.seen_at, self.visible_by.get((stray.job_id, stray.token)))
-            if t is not None
-        ]
-        return not times or min(times) - stray.stamp > OPEN_TOO_LONG
-
-    def faulty(self) -> bool:
-        """Whether it is certain already, while the run goes on."""
-        with self.lock:
-            return bool(self.stranded or self.doubled)
-
-    def faults(self) -> dict[str, int]:
-        return {
-            "lost": len(self.lost),
-            "unexpected": len(self.unexpected),
-            "doubled": len(self.doubled),
-            "stranded": len(self.stranded),
-        }
-
-    def figures(self) -> dict[str, int]:
-        return {
-            "committed": len(self.committed),
-            "claims": len(self.claims),
-            "acked": len(self.acked),
-            "dead": len(self.dead),
-            "left": len(self.left),
-            "kills": self.kills,
-            "unsure": len(self.unsure),
-            "slow": len(self.slow),
-            **self.faults(),
-        }
+    def _may_have_committed_late(self, job_id):
+        job = self.skipped[job_id]
+        bounds = [t for t in (job.seen_at, self.visible_by.get((job_id, job.token))) if t]
+        # The commit time of a killed session is unknown.
+        return not bounds or min(bounds) - job.queued_at > OPEN_TOO_LONG

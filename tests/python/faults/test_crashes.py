@@ -1,104 +1,118 @@
-"""The server crashes under load: it keeps what it acknowledged, and nothing else.
+"""A server that crashes or restarts keeps exactly the committed work, and clients reconnect.
 
-A short run: `make lab ARGS=crashes` is the long one.
+`make lab ARGS=crashes` and `make lab ARGS=soak` are the long forms.
 """
 
-from __future__ import annotations
-
-import random
-from collections.abc import Iterator
+import asyncio
+from contextlib import ExitStack, closing
 
 import psycopg
 import pytest
+from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
-from harness.load.client_ledger import Receipts, consume, known, prepare, produce
-from harness.load.crash_run import KINDS, Crashes
-from pgq_sql import Client
-from support.fixtures import CHOICE
-from support.injection import inject, redefine
-from support.private_server import PrivateServer, bindir_for
-from support.servers import Connection, install
-
-
-@pytest.fixture(scope="module")
-def private(request: pytest.FixtureRequest) -> Iterator[PrivateServer]:
-    bindir = bindir_for(request.config.stash[CHOICE])
-    if bindir is None:
-        pytest.skip("no server that could be killed")
-    with PrivateServer(bindir) as private:
-        yield private
+from harness.load.actors import create_queue, rows
+from harness.load.crashes import KINDS, Crashes, crash
+from harness.load.soak import Soak
+from pgq_sql import AsyncClient, Client
+from support.fixtures import dbname_of
 
 
-@pytest.fixture
-def private_database(private: PrivateServer) -> Iterator[str]:
-    """The name of a database with the schema."""
-    with private.server.database() as name:
-        install(private.server.dsn(name, private.server.owner))
-        yield name
+@pytest.mark.parametrize("kind", KINDS)
+def test_recovery_keeps_exactly_the_committed_work(private, private_database, kind):
+    with Client(private_database) as client, closing(psycopg.connect(private_database)) as conn:
+        create_queue(conn, "q", lease=600)
+        conn.execute("create table effect (payload text)")
+        conn.commit()
+        client.enqueue_many("q", ["acked", "running", "ready"])
+        acked, running = client.claim("q", "w", 2)
+        conn.execute("insert into effect values ('acked')")
+        client.ack(acked.job_id, acked.token, conn=conn)
+        conn.commit()
+        conn.execute("insert into effect values ('running')")
+        client.ack(running.job_id, running.token, conn=conn)
+        client.enqueue("q", "uncommitted", conn=conn)
+        # This commit also flushes the WAL of the open transaction.
+        client.enqueue("q", "last")
+
+        crash(private.node, kind, conn.info.backend_pid)
+    private.node.start()
+
+    with Client(private_database) as client, psycopg.connect(private_database) as conn:
+        assert rows(conn, "select payload from effect") == [("acked",)]
+        assert [job.payload for job in client.claim("q", "w", 10)] == ["ready", "last"]
+        assert client.ack(acked.job_id, acked.token) == "gone"
+        assert client.ack(running.job_id, running.token) == "acked"
 
 
-def test_nothing_acknowledged_is_forgotten(private: PrivateServer, private_database: str) -> None:
-    crashes = Crashes(private, private_database, seed=1)
+@pytest.mark.parametrize("mode", ["fast", "immediate"])
+def test_at_most_one_call_fails_after_a_restart(private, private_database, mode):
+    with (
+        Client(private_database) as direct,
+        ConnectionPool(private_database, min_size=4, open=True) as pool,
+    ):
+        pool.wait()
+        direct.create_queue("q")
+        # A client keeps as many idle connections as it has used at the same time.
+        with ExitStack() as stack:
+            for _ in range(4):
+                stack.enter_context(direct._borrow())
 
-    crashes.run([*KINDS])
+        private.restart(mode)
 
-    assert not any(crashes.wrong.values()), crashes.wrong
-    assert crashes.crashes == dict.fromkeys(KINDS, 1)
-    assert len(crashes.receipts.acked) > 150
-    assert private.node.damages(private_database) == []
+        for client in (direct, Client(pool)):
+            failures = 0
+            for _ in range(20):
+                try:
+                    client.enqueue("q")
+                except psycopg.OperationalError:
+                    failures += 1
+            assert failures <= 1
+            assert client.claim("q", "w", 30)
 
 
-def test_a_damaged_index_is_noticed(private: PrivateServer) -> None:
+def test_at_most_one_async_call_fails_after_a_restart(private, private_database):
+    async def count_failures():
+        async with AsyncConnectionPool(private_database, min_size=4, open=False) as pool:
+            await pool.wait()
+            client = AsyncClient(pool)
+            await client.create_queue("q")
+            await asyncio.to_thread(private.restart, "fast")
+            results = []
+            for _ in range(10):
+                results += await asyncio.gather(client.enqueue("q"), return_exceptions=True)
+            return sum(isinstance(result, Exception) for result in results)
+
+    assert asyncio.run(count_failures()) <= 1
+
+
+@pytest.mark.slow
+def test_crashes_under_load(private, private_database):
+    run = Crashes(private, private_database, seed=1)
+
+    run.run(len(KINDS))
+
+    assert not any(run.violations.values()), run.violations
+    assert run.crashes == dict.fromkeys(KINDS, 1)
+    assert len(run.ledger.acked) >= 150
+    assert private.node.damages(dbname_of(private_database)) == []
+
+
+@pytest.mark.slow
+def test_a_crash_under_a_mixed_load(private, private_database):
+    totals = Soak(private, private_database, seed=1, duration=8).run(crashes=1)
+
+    assert totals.jobs > 1000
+    assert totals.unrecorded > 3, "the schedule enqueued too few jobs"
+    assert totals.lost == totals.duplicated == totals.dead == 0
+
+
+@pytest.mark.slow
+def test_amcheck_detects_a_corrupt_index(private):
     with private.server.database() as name:
         with private.server.admin(name) as admin:
-            sign = "create or replace function sign_of(integer) returns integer immutable"
-            admin.execute(f"{sign} return $1".encode())
+            define = "create or replace function sort_key(integer) returns integer immutable"
+            admin.execute(f"{define} return $1")
             admin.execute("create table t as select generate_series(1, 9) n")
-            admin.execute("create index on t (sign_of(n))")
-            admin.execute(f"{sign} return -$1".encode())
+            admin.execute("create index on t (sort_key(n))")
+            admin.execute(f"{define} return -$1")
         assert private.node.damages(name)
-
-
-def test_what_is_forgotten_is_counted() -> None:
-    """Each kind, made by hand: 1 to 4 are well."""
-    told = Receipts(
-        made={1: 11, 2: 12, 5: 15, 6: 16, 7: 17, 8: 11},
-        unmade={3: 13, 9: 12},
-        unsure={4: 14},
-        acked={2: 1, 6: 1, 7: 1},
-        claims=[(2, 12, 1), (6, 16, 1), (6, 16, 1), (7, 17, 1), (7, 17, 2), (8, 11, 1), (1, 11, 1)],
-    )
-
-    assert told.forgotten(([1, 6, 8], [2, 7])) == {
-        "acknowledged jobs lost": 1,  # 5
-        "acknowledged acks forgotten": 1,  # 6
-        "jobs that ran again after an acknowledged ack": 2,  # 6, 7
-    }
-    assert told.reused == 1  # 12
-    assert told.wrong(([1, 2, 9], [2, 5, 5])) == {
-        "jobs that were rolled back and are there": 1,  # 9
-        "jobs that are done and wait": 1,  # 2
-        "jobs done twice": 1,  # 5
-        "ids given twice": 1,  # 11
-        "leases given twice": 2,  # of 11 and 16
-    }
-
-
-@pytest.mark.parametrize("deletes", [True, False])
-def test_an_ack_that_does_not_delete_is_noticed(
-    conn: Connection, database: str, deletes: bool
-) -> None:
-    prepare(conn)
-    if not deletes:
-        body = """
-            update job set lease_until = null where id = any ($1);
-            return query select n, id, 'acked' from unnest($1) with ordinality u (id, n);
-        """
-        inject(conn, redefine("ack_many", body))
-    told, rng = Receipts(), random.Random(1)
-    with Client(database) as client, psycopg.connect(database, autocommit=True) as other:
-        while len(told.acked) < 50:
-            produce(told, client, conn, rng, most=10)
-            consume(told, client, other, rng)
-    found = told.wrong(known(conn)) | told.forgotten(known(conn))
-    assert any(found.values()) is not deletes, found

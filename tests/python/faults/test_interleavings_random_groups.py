@@ -1,111 +1,76 @@
-"""Groups under load: of each one job runs at a time, and all of them in the order of enqueue.
+"""Under load, the jobs of a group run one at a time and in enqueue order.
 
-Each group has a producer, which enqueues one job after the other. Whoever claims a job writes into
-table busy in the same transaction, and whoever ends it removes that there.
+Each group has a single producer. The transaction that claims a job inserts its group into the table
+`busy`, and the one that finishes the job deletes that row.
 """
 
-from __future__ import annotations
-
-import random
-import time
-from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING
+from functools import partial
 
 import pytest
 
-from harness.races.interleaving import staged
+from harness.load.actors import rows
+from support.sql import scalar
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from harness.races.interleaving import Stage
-    from support.servers import Connection, Server
-
-SECONDS = 4.0
-GROUPS = 5
-PRODUCERS = 2
-CONSUMERS = 4
-SEED = 3
+pytestmark = pytest.mark.slow
 
 TABLES = """
 create table public.busy (group_key text primary key, job_id bigint);
-create table public.begun (place serial, group_key text, job_id bigint)
+create table public.started (seq serial, group_key text, job_id bigint)
 """
-BEGIN = """
-with mine as (
+CLAIM = """
+with claimed as (
   select job_id, token, group_key from claim('q', 'w', %s)
-), noted as (
-  insert into public.begun (group_key, job_id)
-  select group_key, job_id from mine where token = 1 order by job_id
-), places as (
-  insert into public.busy as b select group_key, job_id from mine
+), recorded as (
+  insert into public.started (group_key, job_id)
+  select group_key, job_id from claimed where token = 1 order by job_id
+), slots as (
+  insert into public.busy as b select group_key, job_id from claimed
   on conflict (group_key) do update set job_id = b.job_id where b.job_id = excluded.job_id
   returning b.job_id
 )
-select m.job_id, m.token, p.job_id is not null from mine m left join places p using (job_id)
+select m.job_id, m.token, p.job_id is not null from claimed m left join slots p using (job_id)
 """
 
 
-@pytest.fixture
-def stage(server: Server, template: str) -> Iterator[Stage]:
-    with staged(server, template) as stage:
-        stage.fresh("create_queue('q', retry_delay => '1 ms', max_attempts => 3)")
-        stage.conn.execute(TABLES)
-        yield stage
+def produce(groups, conn, rng):
+    with conn.transaction(force_rollback=rng.random() < 0.1):
+        for group in rng.choices(groups, k=rng.randint(1, 3)):
+            conn.execute("select enqueue('q', group_key => %s)", [group])
 
 
-def produce(conn: Connection, number: int, until: float) -> None:
-    chance = random.Random(SEED * 100 + number)
-    groups = [f"g{group}" for group in range(number, GROUPS, PRODUCERS)]
-    while time.monotonic() < until:
-        with conn.transaction(force_rollback=chance.random() < 0.1):
-            for group in chance.choices(groups, k=chance.randint(1, 3)):
-                conn.execute("select enqueue('q', group_key => %s)", [group])
-
-
-def consume(conn: Connection, number: int, until: float) -> Counter[str]:
-    chance = random.Random(SEED * 100 + 50 + number)
-    outcomes: Counter[str] = Counter()
-    held: list[tuple[object, object]] = []
-    while held or time.monotonic() < until:
-        if not held:
-            back = chance.random() < 0.1
-            with conn.transaction(force_rollback=back):
-                rows = conn.execute(BEGIN, [chance.randint(1, 4)]).fetchall()
-            assert all(alone for _, _, alone in rows), "two of a group run at once"
-            held = [] if back else [(job_id, token) for job_id, token, _ in rows]
-            continue
-        job_id, token = held.pop()
-        how = chance.choice(["ack", "ack", "ack", "ack", "retry", "release", "dead_letter"])
+def consume(outcomes, conn, rng):
+    roll_back = rng.random() < 0.1
+    with conn.transaction(force_rollback=roll_back):
+        jobs = rows(conn, CLAIM, rng.randint(1, 4))
+    assert all(has_slot for _, _, has_slot in jobs), "two jobs of a group ran at once"
+    if roll_back:
+        return
+    for job_id, token, _ in jobs:
+        function = rng.choice(["ack", "ack", "ack", "ack", "retry", "release", "dead_letter"])
         with conn.transaction():
-            ((outcome,),) = conn.execute(f"select {how}(%s, %s)".encode(), [job_id, token])
+            outcome = scalar(conn, f"select {function}(%s, %s)", job_id, token)
             if outcome in ("acked", "dead"):
                 conn.execute("delete from public.busy where job_id = %s", [job_id])
-        outcomes[str(outcome)] += 1
-    return outcomes
+        outcomes.append(outcome)
 
 
-def test_one_at_a_time_and_in_order(stage: Stage) -> None:
-    until = time.monotonic() + SECONDS
-    with ThreadPoolExecutor(PRODUCERS + CONSUMERS) as executor:
-        producers = [
-            executor.submit(produce, stage.session(), number, until) for number in range(PRODUCERS)
-        ]
-        consumers = [
-            executor.submit(consume, stage.session(), number, until) for number in range(CONSUMERS)
-        ]
-        for running in producers:
-            running.result(SECONDS + 60)
-        outcomes: Counter[str] = sum((one.result(60) for one in consumers), Counter())
+def test_one_at_a_time_and_in_order(conn, pool):
+    conn.execute("select pgq_sql.create_queue('q', retry_delay => '1 ms', max_attempts => 3)")
+    conn.execute(TABLES)
+    outcomes = []
+    actors = {
+        "producer 1": (1, partial(produce, ["a", "b", "c"])),
+        "producer 2": (1, partial(produce, ["d", "e"])),
+        "claimer": (4, partial(consume, outcomes)),
+    }
 
-    assert outcomes.keys() == {"acked", "dead", "retried", "released"}
-    assert outcomes.total() > 100
-    begun = stage.conn.execute("select group_key, job_id from public.begun order by place")
-    latest: dict[object, int] = {}
-    for group, job_id in begun:
-        assert isinstance(job_id, int)
-        assert job_id > latest.get(group, 0), f"job {job_id} of {group} was overtaken"
-        latest[group] = job_id
-    assert len(latest) == GROUPS
-    assert stage.say("count from sweep() where task = 'stranded'") == 0
+    with pool.running(actors):
+        pool.sleep(4)
+        pool.wait_for_growth(outcomes, 100)
+
+    assert set(outcomes) == {"acked", "dead", "retried", "released"}
+    groups = rows(conn, "select array_agg(job_id order by seq) from started group by group_key")
+    assert len(groups) == 5
+    for (ids,) in groups:
+        assert ids == sorted(set(ids))
+    assert scalar(conn, "select count from pgq_sql.sweep() where task = 'stranded'") == 0

@@ -1,8 +1,4 @@
-"""Roles that try to get at more than they were given; `make lab ARGS=intruders` tries longer."""
-
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, LiteralString
+"""Roles cannot exceed their capabilities. `make lab ARGS=privileges` is the long form."""
 
 import psycopg
 import pytest
@@ -10,84 +6,74 @@ from psycopg.conninfo import make_conninfo
 
 from harness.privilege_checks import (
     CAPABILITIES,
-    has_smith,
-    same_answers,
-    smith,
-    state,
-    surround,
-    taken_in,
-    try_doors,
+    attempt_forbidden,
+    compare_calls,
+    count_escalations,
+    create_shadows,
+    has_sqlsmith,
+    protected_state,
+    run_sqlsmith,
 )
 from support.restore import goes_on, live, login
 from support.sql import scalar
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from support.fixtures import AsRole
-    from support.servers import Connection
-
 
 @pytest.mark.parametrize("capability", [None, *CAPABILITIES])
-def test_what_is_not_granted_is_refused(
-    capability: str | None, as_role: AsRole, conn: Connection
-) -> None:
-    tally = try_doors(conn, as_role(*filter(None, [capability])))
-    assert tally.passed == []
-    assert tally.tried > 500
+def test_operations_that_were_not_granted_are_denied(capability, as_role, conn):
+    result = attempt_forbidden(conn, as_role(*filter(None, [capability])))
+    assert result.failures == []
+    assert result.tried > 500
 
 
-def test_an_open_door_is_noticed(as_role: AsRole, conn: Connection) -> None:
+def test_an_excess_grant_is_detected(as_role, conn):
     producer = as_role("producer")
-    conn.execute("grant execute on function pgq_sql._release_keys_and_slots to public")
+    conn.execute("grant execute on function pgq_sql._now to public")
     conn.execute("grant delete on pgq_sql.mark to public")
-    passed = try_doors(conn, producer).passed
-    assert any(one.startswith("1 rows: select pgq_sql._release_keys_and_slots(") for one in passed)
-    assert "0 rows: delete from pgq_sql.mark" in passed
+    failures = attempt_forbidden(conn, producer).failures
+    assert any(text.startswith("1 rows: select pgq_sql._now(") for text in failures)
+    assert "0 rows: delete from pgq_sql.mark" in failures
 
 
 @pytest.fixture
-def intruder(as_role: AsRole, conn: Connection, admin: Connection) -> Connection:
-    """With all capabilities, and with its own things by the names of all that the engine uses."""
+def caller(as_role, conn, admin):
+    """A role with every capability, whose own objects shadow those of the engine."""
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
-    made = as_role(*CAPABILITIES)
-    surround(admin, made)
-    return made
+    session = as_role(*CAPABILITIES)
+    create_shadows(admin, session)
+    return session
 
 
-def test_no_function_is_taken_in(intruder: Connection, conn: Connection, admin: Connection) -> None:
-    tally = same_answers(conn, intruder, every=3)
-    assert tally.passed == []
-    assert tally.tried > 500
-    assert taken_in(admin) == 0
+def test_no_function_uses_a_shadow_object(caller, conn, admin):
+    result = compare_calls(conn, caller, every=3)
+    assert result.failures == []
+    assert result.tried > 500
+    assert count_escalations(admin) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
         "purge_queue reset search_path",
-        # Without being named, pg_temp is searched first.
+        # pg_temp is searched first unless the search_path lists it.
         "list_jobs set search_path = pgq_sql",
     ],
 )
-def test_one_that_is_taken_in_is_noticed(
-    intruder: Connection, conn: Connection, admin: Connection, change: LiteralString
-) -> None:
+def test_an_unsafe_search_path_is_detected(caller, conn, admin, change):
     conn.execute("alter function pgq_sql." + change)
-    assert same_answers(conn, intruder, every=3).passed or taken_in(admin)
+    assert compare_calls(conn, caller, every=3).failures or count_escalations(admin)
 
 
-@pytest.mark.skipif(not has_smith(), reason="no sqlsmith on PATH")
-def test_random_statements_change_nothing(
-    conn: Connection, admin: Connection, role: Callable[[], str]
-) -> None:
+@pytest.mark.slow
+@pytest.mark.skipif(not has_sqlsmith(), reason="no sqlsmith on PATH")
+def test_random_statements_change_nothing(conn, admin, role):
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
     dsn = role()
     for capability in CAPABILITIES:
         conn.execute("select pgq_sql.grant_access(%s, %s)", [login(dsn)[0], capability])
-    before = state(admin)
-    assert smith(dsn, seed=1, queries=200) > 20
-    assert state(admin) == before
+    before = protected_state(admin)
+    assert run_sqlsmith(dsn, seed=1, queries=200) > 20
+    assert protected_state(admin) == before
 
 
 SETTINGS = {
@@ -101,11 +87,11 @@ SETTINGS = {
     "quote_all_identifiers": "on",
     "enable_indexscan": "off",
 }
-"""Which any role may choose, and which change what a statement means or says."""
+"""Settings that any role can change and that affect how statements are parsed, run or printed."""
 
 
 @pytest.mark.filterwarnings("ignore")
-def test_settings_of_a_session_change_nothing(conn: Connection, role: Callable[[], str]) -> None:
+def test_settings_of_a_session_change_nothing(conn, role):
     worker = role()
     for name, value in SETTINGS.items():
         conn.execute("select set_config(%s, %s, false)", [name, value])

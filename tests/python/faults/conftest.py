@@ -1,0 +1,34 @@
+"""Fixtures for tests that inject faults or generate load."""
+
+import pytest
+
+from harness.load.actor_pool import ActorPool
+from support.fixtures import CHOICE
+from support.private_server import PrivateServer, bindir_for
+from support.servers import install
+
+
+@pytest.fixture(scope="session")
+def server_programs(request):
+    return bindir_for(request.config.stash[CHOICE]) or pytest.skip("no PostgreSQL server programs")
+
+
+@pytest.fixture(scope="module")
+def private(server_programs):
+    with PrivateServer(server_programs) as private:
+        yield private
+
+
+@pytest.fixture
+def private_database(private):
+    """The URI of a freshly installed database on the private server."""
+    with private.server.database() as name:
+        dsn = private.server.dsn(name, private.server.owner)
+        install(dsn)
+        yield dsn
+
+
+@pytest.fixture
+def pool(database):
+    """An actor pool whose sessions have pgq_sql on their search_path."""
+    return ActorPool(f"{database}&options=-csearch_path%3Dpgq_sql", seed=1, reconnect=False)
