@@ -1,53 +1,84 @@
-"""Run experiments and write docs/reliability.md: `make lab ARGS='workers --minutes 10'`.
+"""Runs the long and probabilistic tests: make lab ARGS='workers --minutes 10'.
 
-Without names all of them run, each as long as it usually does. The seed plays the same plan again.
-Stops with 1 if anything was wrong.
+Without a command, runs the slow tests and then every experiment. An experiment that passes
+replaces its record in tests/lab/results and updates docs/reliability.md, unless it was given
+--no-save or an option of its own. The exit status is 1 if a test fails or a violation is found.
 """
 
-from __future__ import annotations
-
 import argparse
+import logging
 import random
+import subprocess
 import sys
-from typing import TYPE_CHECKING
+import time
 
-from lab.experiment import Options, carry_out
+from lab import page
 from lab.experiments import EXPERIMENTS
-from lab.page import write
+from lab.records import Record
+from support.servers import ROOT
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-
-def main(argv: Sequence[str] | None = None) -> int:
-    given = parser().parse_args(argv)
-    seed = given.seed if given.seed is not None else random.SystemRandom().randrange(10**6)
-    wrong = False
-    for name in given.names or [*EXPERIMENTS] * (not given.page):
-        print(f"{name}, seed {seed}", flush=True)
-        options = Options(seed, given.minutes, given.pg, tuple(given.only))
-        record, told = carry_out(EXPERIMENTS[name], options)
-        for what, count in (record.figures | record.wrong).items():
-            print(f"  {what}: {count}")
-        if any(record.wrong.values()):
-            wrong = True
-            print("\n".join(["  WRONG", *told]))
-        elif not options.only:
-            record.save()
-    write()
-    return int(wrong)
+ALIASES = {"histories": ["stress"], "models": ["model"]}
+COMMON_OPTIONS = ("seed", "minutes", "pg", "save")
 
 
-def parser() -> argparse.ArgumentParser:
-    told = argparse.ArgumentParser(prog="lab", description=__doc__)
-    told.add_argument("names", nargs="*", choices=[*EXPERIMENTS, []], metavar="NAME")
-    told.add_argument("--seed", type=int, help="of what is done, and when")
-    told.add_argument("--minutes", type=float, help="how long each goes on")
-    told.add_argument("--pg", help="the server, as for pytest")
-    told.add_argument("--only", nargs="+", default=(), metavar="PART", help="of mutants: which")
-    told.add_argument("--page", action="store_true", help="only write the page anew")
-    return told
+def main(argv):
+    if not argv:
+        return max(main([command]) for command in ("slow", *EXPERIMENTS))
+    if argv[0] == "slow":
+        return subprocess.call([sys.executable, "-m", "pytest", "-m", "slow", *argv[1:]], cwd=ROOT)
+    options = build_parser().parse_args(argv)
+    if options.name == "page":
+        page.write()
+        return 0
+    return run_experiment(options)
+
+
+def build_parser():
+    parser = argparse.ArgumentParser(prog="lab", description=__doc__)
+    commands = parser.add_subparsers(metavar="COMMAND", required=True)
+    commands.add_parser("slow", help="Runs `pytest -m slow` with any further arguments.")
+    command = commands.add_parser("page", help="Generates docs/reliability.md from the records.")
+    command.set_defaults(name="page")
+    for name, experiment in EXPERIMENTS.items():
+        summary = experiment.__doc__.splitlines()[0]
+        command = commands.add_parser(name, aliases=ALIASES.get(name, []), help=summary)
+        command.set_defaults(name=name, minutes=getattr(experiment, "MINUTES", None))
+        add = command.add_argument
+        add("--seed", type=int, default=random.randrange(10**6), help="default: random")
+        add("--pg", help="the server, as for pytest")
+        add("--no-save", dest="save", action="store_false", help="keep the recorded results")
+        if hasattr(experiment, "MINUTES"):
+            add("--minutes", type=float, help="approximate duration (default: %(default)s)")
+        if hasattr(experiment, "add_options"):
+            experiment.add_options(add)
+    return parser
+
+
+def run_experiment(options):
+    print(f"{options.name}, seed {options.seed}", flush=True)
+    started = time.time()
+    outcome = EXPERIMENTS[options.name].run(options)
+    for label, value in (outcome.figures | outcome.violations).items():
+        print(f"  {label}: {value}")
+    if any(outcome.violations.values()):
+        print("FAILED", *outcome.details, sep="\n")
+        return 1
+    if should_save(options):
+        Record.of(options, outcome, started).save()
+        if outcome.plot:
+            outcome.plot.savefig(page.PATH.with_name(f"{options.name}.png"), dpi=110)
+        page.write()
+    return 0
+
+
+def should_save(options):
+    """An experiment's own options change its method, which the page would then misdescribe."""
+    defaults = vars(build_parser().parse_args([options.name]))
+    changed = {name for name, value in vars(options).items() if value != defaults[name]}
+    return options.save and changed.issubset(COMMON_OPTIONS)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    # Workers, psycopg and asyncio would log every injected fault.
+    logging.disable(logging.ERROR)
+    sys.exit(main(sys.argv[1:]))

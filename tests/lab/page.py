@@ -1,71 +1,61 @@
-"""Write docs/reliability.md from the records of the last runs, and from nothing else."""
+"""Generates docs/reliability.md from the experiments' methods and records."""
 
-from __future__ import annotations
-
-import re
-from typing import TYPE_CHECKING
-
-from lab.experiment import ROOT, Record
 from lab.experiments import EXPERIMENTS
+from lab.records import Record
+from support.servers import ROOT
 
-if TYPE_CHECKING:
-    from lab.experiment import Experiment
+PATH = ROOT / "docs" / "reliability.md"
 
-PAGE = ROOT / "docs" / "reliability.md"
-PROMISES = ROOT / "docs" / "explanation" / "promises.md"
+INTRODUCTION = """\
+<!-- Generated from tests/lab by `make lab ARGS=page`. Do not edit. -->
+# Reliability tests
 
-HEAD = """\
-# Reliability
+These experiments test the numbered [promises](explanation/promises.md) under faults and random
+concurrent load. The figures were measured on release {releases} of the schema.
 
-What the [promises](explanation/promises.md) were put to, and what came of it. `make lab` runs all
-of this and writes this page; each part names the command that plays it again.
+`make lab` runs the slow tests and every experiment, and regenerates this page. Each section gives
+the command for one experiment; add `--no-save` to keep the recorded figures. A seed repeats the
+random choices but not the interleaving, so counts vary between runs. A `+` after a commit means
+that the working tree had uncommitted changes.
 
-That nothing went wrong in n trials does not prove that nothing can. If one trial in n / 3 went
-wrong, n trials without a fault would be a matter of luck, of 5 %: that is the bound in the tables.
+Rows in **bold** count violations and must be 0. A clean run does not prove that violations are
+impossible. After n trials without one, the 95% upper confidence bound on their rate is 3/n,
+assuming independent trials.
 """
 
 
-def write() -> None:
-    """Write the page."""
-    runs = [(one, Record.load(one.name)) for one in EXPERIMENTS.values()]
-    done = [(one, record) for one, record in runs if record is not None]
-    parts = [HEAD, summary(done), *(section(one, record) for one, record in done)]
-    PAGE.write_text("\n".join(parts))
+def write():
+    PATH.write_text(render())
 
 
-def summary(done: list[tuple[Experiment, Record]]) -> str:
-    """By promise, what tried it."""
-    lines = ["| promise | put to the test by |", "|---|---|"]
-    for number, text in promises().items():
-        names = [f"[{one.name}](#{one.name})" for one, _ in done if number in one.promises]
-        lines.append(f"| {number}. {text} | {', '.join(names) or 'the tests of each function'} |")
+def render():
+    records = [record for name in EXPERIMENTS if (record := Record.load(name))]
+    releases = " and ".join(sorted({record.release for record in records}))
+    parts = [INTRODUCTION.format(releases=releases), overview(records), *map(section, records)]
+    return "\n".join(parts)
+
+
+def overview(records):
+    lines = ["| Experiment | Summary | Promises |", "|---|---|---|"]
+    for name in (record.experiment for record in records):
+        experiment = EXPERIMENTS[name]
+        promises = ", ".join(map(str, getattr(experiment, "PROMISES", ())))
+        lines.append(f"| [{name}](#{name}) | {experiment.__doc__.splitlines()[0]} | {promises} |")
     return "\n".join(lines) + "\n"
 
 
-def promises() -> dict[int, str]:
-    """The first sentence of each."""
-    sentence = re.compile(r"^(\d+)\. (.+?)(?:[.:;](?=\s)|$)", re.MULTILINE | re.DOTALL)
-    found = sentence.findall(PROMISES.read_text())
-    return {int(number): " ".join(text.split()) for number, text in found}
-
-
-def section(experiment: Experiment, record: Record) -> str:
-    """What one experiment does, and its figures."""
-    lines = [f"## {experiment.name}", "", experiment.about, "", "| what | how many |", "|---|---|"]
-    lines += [f"| {name} | {told(value)} |" for name, value in record.figures.items()]
-    lines += [f"| **{name}** | **{told(value)}** |" for name, value in record.wrong.items()]
-    trials = record.figures[experiment.trials] if experiment.trials else None
-    if isinstance(trials, int) and not any(record.wrong.values()):
-        lines.append(f"| bound for each that is 0, of {experiment.trials} | {3 / trials:.2g} |")
+def section(record):
+    experiment = EXPERIMENTS[record.experiment]
+    _, method = experiment.__doc__.split("\n\n", 1)
+    lines = [f"## {record.experiment.capitalize()}", "", method, "| Measure | Value |", "|---|---|"]
+    for label, value in record.figures.items():
+        lines.append(f"| {label} | {value if isinstance(value, str) else format(value, ',')} |")
+    lines += [f"| **{label}** | **{count}** |" for label, count in record.violations.items()]
+    if trials := record.figures.get(getattr(experiment, "TRIALS", None)):
+        lines.append(f"| upper bound on the rate (n = {experiment.TRIALS}) | {3 / trials:.2g} |")
     lines += [
         "",
-        f"{record.server}, {record.date}, commit {record.commit}, {record.seconds} s:",
-        f"`{record.command}`",
-        "",
+        f"`{record.command}` took {record.seconds} s on {record.server}",
+        f"(release {record.release}, commit {record.commit}). {record.note}".rstrip(),
     ]
-    return "\n".join(lines)
-
-
-def told(value: float | str) -> str:
-    """A figure as one reads it."""
-    return value if isinstance(value, str) else f"{value:,}"
+    return "\n".join(lines) + "\n"

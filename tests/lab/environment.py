@@ -1,0 +1,67 @@
+"""Servers, databases and pytest runs for the experiments."""
+
+import os
+import re
+import subprocess
+import sys
+from contextlib import closing, contextmanager
+
+from support.private_server import PrivateServer, bindir_for
+from support.servers import ROOT, Choice, install
+
+
+@contextmanager
+def open_server(pg):
+    """Starts or connects to the server that `pg` selects, as pytest's --pg does."""
+    with closing(Choice.of(pg, os.environ).start()) as server:
+        try:
+            yield server
+        finally:
+            server.drop_role(server.owner)
+
+
+def private_server(pg):
+    """Starts a server that the experiment may crash."""
+    bindir = bindir_for(Choice.of(pg, os.environ))
+    if bindir is None:
+        raise SystemExit("this experiment needs PostgreSQL's server programs: see --pg")
+    return PrivateServer(bindir)
+
+
+@contextmanager
+def installed_database(server):
+    """Yields the owner's URI of a new database with the schema."""
+    with server.database(prefix="lab") as name:
+        dsn = server.dsn(name, server.owner)
+        install(dsn)
+        yield dsn
+
+
+def describe(server):
+    with server.admin() as admin:
+        (fsync,) = admin.execute("show fsync").fetchone()
+    return f"{server.label.split(' on ')[0]}, fsync {fsync}"
+
+
+class PytestRun:
+    """Runs pytest in a subprocess, including slow tests, and parses its summary."""
+
+    def __init__(self, *arguments, **environ):
+        process = subprocess.run(
+            [sys.executable, "-m", "pytest", "-q", "--tb=short", "-m", "", *arguments],
+            cwd=ROOT,
+            env=os.environ | {"PYTHONPATH": str(ROOT / "tests")} | environ,
+            capture_output=True,
+            text=True,
+        )
+        self.output = process.stdout + process.stderr
+        self.server = self._find(r"tested on (.*?) on ") or "unknown"
+        self.assertions = int(self._find(r"pgTAP.*?(\d+) assertions"))
+        self.passed = int(self._find(r"(\d+) passed"))
+        failed = int(self._find(r"(\d+) failed")) + int(self._find(r"(\d+) error"))
+        # A usage error or a crash leaves no summary.
+        self.failed = max(failed, 1) if process.returncode else 0
+
+    def _find(self, pattern):
+        matches = re.findall(pattern, self.output)
+        return matches[-1] if matches else 0

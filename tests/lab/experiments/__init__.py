@@ -1,0 +1,30 @@
+"""The experiments, in the order of docs/reliability.md.
+
+Each module defines `run(options)`, which returns an `Outcome`. Its docstring, in Markdown, is the
+summary and the method on the page. It may also define:
+
+MINUTES           the default of --minutes, if its duration is adjustable
+PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
+TRIALS            the label of the figure that counts the opportunities for a violation
+add_options(add)  adds command-line options; `add` is argparse's `add_argument`
+"""
+
+from importlib import import_module
+
+NAMES = (
+    "workers",
+    "crashes",
+    "failover",
+    "network",
+    "pooler",
+    "histories",
+    "steps",
+    "models",
+    "mutants",
+    "soak",
+    "versions",
+    "privileges",
+    "cron",
+    "schedules",
+)
+EXPERIMENTS = {name: import_module(f"{__name__}.{name}") for name in NAMES}

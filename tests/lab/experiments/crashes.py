@@ -1,0 +1,40 @@
+"""Crashes the server under load.
+
+Clients enqueue, claim and ack jobs and record every response. The experiment kills the postmaster,
+kills a backend (PostgreSQL then ends all other sessions), or shuts the server down without a
+checkpoint. It compares the tables with the clients' records after each recovery and after the queue
+has drained. Finally, `pg_amcheck` verifies every table against its indexes.
+
+This tests process crashes, not power loss: the operating system keeps what the server has written.
+"""
+
+from harness.load.crashes import KINDS, Crashes
+from lab.environment import describe, installed_database, private_server
+from lab.records import Outcome
+from support.fixtures import dbname_of
+
+PROMISES = (1, 2, 4, 9, 10)
+TRIALS = "jobs committed"
+
+
+def add_options(add):
+    add("--times", type=int, default=21, help="number of crashes (default: %(default)s)")
+
+
+def run(options):
+    with private_server(options.pg) as private, installed_database(private.server) as dsn:
+        scenario = Crashes(private, dsn, options.seed)
+        scenario.run(options.times)
+        corruptions = private.node.damages(dbname_of(dsn))
+        ledger = scenario.ledger
+        figures = {
+            "crashes": options.times,
+            **{f"fault: {kind}": scenario.crashes[kind] for kind in KINDS},
+            "jobs committed": len(ledger.committed),
+            "jobs acked": len(ledger.acked),
+            "jobs whose commit got no response": len(ledger.in_doubt),
+            "jobs rolled back by a client or a crash": len(ledger.rolled_back),
+            "ids of rolled-back jobs reused": ledger.reused_ids,
+        }
+        violations = scenario.violations | {"corruptions found by pg_amcheck": len(corruptions)}
+        return Outcome(describe(private.server), figures, violations, corruptions[:20])

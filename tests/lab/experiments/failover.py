@@ -1,0 +1,50 @@
+"""Kills the primary under load and promotes a standby.
+
+Producers and two Python workers, one with a connection pool, use a connection string with two hosts
+and `target_session_attrs=read-write`. The experiment kills the primary, usually after stalling
+replication, promotes the standby and starts a new one. All clients must reconnect by themselves.
+
+A synchronous standby (`synchronous_standby_names`) must keep every acknowledged commit. An
+asynchronous standby loses the commits that it has not received, and the table counts those losses.
+Neither may issue a job id or a token twice, because a worker that claimed before the failover could
+then settle the wrong job.
+"""
+
+from statistics import median_high
+
+from harness.load.failover import Cluster, Failovers
+from lab.environment import describe, private_server
+from lab.records import Outcome
+
+PROMISES = (1, 2, 4, 9, 10)
+TRIALS = "synchronous: jobs committed"
+
+
+def add_options(add):
+    add("--times", type=int, default=10, help="failovers of each kind (default: %(default)s)")
+
+
+def run(options):
+    runs = []
+    for synchronous in (True, False):
+        with private_server(options.pg) as private, Cluster(private) as cluster:
+            server = describe(private.server)
+            runs.append(Failovers(cluster, options.seed, synchronous=synchronous))
+            runs[-1].run(options.times)
+    durable, lossy = runs
+    recovery_times = durable.recovery_times + lossy.recovery_times
+    figures = {
+        "synchronous: failovers": options.times,
+        "synchronous: jobs committed": len(durable.ledger.committed),
+        "synchronous: jobs whose commit got no response": len(durable.ledger.in_doubt),
+        "asynchronous: failovers": options.times,
+        "asynchronous: jobs committed": len(lossy.ledger.committed),
+        **{f"asynchronous: {name}": count for name, count in lossy.losses.items()},
+        "seconds until all workers resumed, median": round(median_high(recovery_times), 1),
+        "seconds until all workers resumed, maximum": round(max(recovery_times), 1),
+    }
+    violations = {
+        **{f"synchronous: {name}": count for name, count in durable.losses.items()},
+        **{name: count + lossy.violations[name] for name, count in durable.violations.items()},
+    }
+    return Outcome(server, figures, violations)

@@ -1,0 +1,93 @@
+"""Checks the histories of random concurrent transactions.
+
+Many sessions enqueue, claim, settle, cancel, suspend, reprioritize, redrive and roll back at
+random. Some sessions are killed, and some runs inject pauses into the engine's race windows. Each
+session records its calls, their results and their times, and checkers verify that history
+afterwards. The slow tests confirm that the checkers detect faults injected into the engine.
+
+Deadlocks are counted but are not violations: a producer that adds children to several running jobs
+can deadlock with a batch ack of those jobs.
+"""
+
+import subprocess
+import sys
+import time
+from collections import Counter
+from contextlib import ExitStack, contextmanager
+from itertools import cycle, islice
+
+from harness.load import order, order_faults, stress, stress_faults
+from lab.environment import describe, installed_database, open_server
+from lab.records import Outcome
+
+MINUTES = 10
+PROMISES = (1, 2, 3, 4, 7, 11, 12, 13, 14)
+TRIALS = "jobs"
+
+KINDS = {"plain": (stress.Stress, stress.Plan), "order": (order.Order, order.Plan)}
+FAULTS = {
+    **{name: ("plain", changes) for name, changes in stress_faults.FAULTS.items()},
+    **{name: ("order", changes) for name, (_, changes) in order_faults.FAULTS.items()},
+}
+LABELS = {
+    "lost": "jobs lost",
+    "unexpected": "rolled-back jobs that ran",
+    "duplicated": "jobs leased twice at once or finished twice",
+    "after ack": "jobs that ran after their ack",
+    "stranded": "ready jobs that no claim found",
+    "out of order": "jobs that ran before an earlier job of their group",
+    "group_limit": "groups that exceeded `group_limit`",
+    "max_running": "queues that exceeded `max_running`",
+    "rate_limit": "starts that exceeded `rate_limit`",
+    "before child": "parents that ran before a child finished",
+    "before dependency": "jobs that ran before a dependency finished",
+    "after failed dependency": "jobs that ran although a dependency failed",
+}
+
+
+def add_options(add):
+    add("--kind", choices=KINDS, help="the kind of run (default: alternate)")
+    add("--runs", type=int, help="maximum number of runs; each uses the next seed")
+    add("--seconds", type=float, default=8, help="duration of each run (default: %(default)s)")
+    add("--load", type=int, default=0, help="number of processes that compete for the CPU")
+    add("--inject", choices=FAULTS, metavar="FAULT", help="a fault to inject: %(choices)s")
+
+
+def run(options):
+    deadline = time.monotonic() + options.minutes * 60
+    only_kind, faults = FAULTS.get(options.inject, (options.kind, []))
+    kinds = islice(cycle([only_kind] if only_kind else KINDS), options.runs)
+    figures, violations = Counter(runs=0), Counter()
+    with open_server(options.pg) as server, cpu_load(options.load):
+        for seed, kind in enumerate(kinds, options.seed):
+            counts, violations = run_once(server, kind, seed, options.seconds, faults)
+            figures.update(counts, runs=1)
+            if violations.total() or time.monotonic() > deadline:
+                break
+        labelled = {label: violations[name] for name, label in LABELS.items()}
+        return Outcome(describe(server), dict(figures), labelled)
+
+
+def run_once(server, kind, seed, seconds, faults=()):
+    """Runs one random plan, prints its violations, and returns figures and violation counts."""
+    scenario_class, plan_class = KINDS[kind]
+    print(f"  histories --kind {kind} --seed {seed} --seconds {seconds:g} --runs 1", flush=True)
+    with installed_database(server) as dsn:
+        scenario = scenario_class(dsn, plan_class.from_seed(seed, seconds), *faults)
+        violations = scenario.run()
+    if any(violations.values()):
+        print(f"  {scenario.plan}")
+    for name, offenders in violations.items():
+        for offender in sorted(offenders)[:5]:
+            print(f"  {LABELS[name]}: {offender}", *scenario.events(offender), sep="\n    ")
+    return scenario.figures(), Counter({name: len(ids) for name, ids in violations.items()})
+
+
+@contextmanager
+def cpu_load(processes):
+    with ExitStack() as stack:
+        for _ in range(processes):
+            process = subprocess.Popen([sys.executable, "-c", "while True: pass"])
+            stack.callback(process.wait)
+            stack.callback(process.kill)
+        yield

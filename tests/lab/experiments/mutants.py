@@ -1,0 +1,73 @@
+"""Removes safeguards from the SQL functions and expects a test to fail.
+
+Each mutant changes one place that a pattern finds in the source: a lock, a lease condition, a clock
+reading, the boundary of a limit, a required call or a privilege. The SQL tests, the race tests and
+the random histories then run until one fails. A mutant that survives reveals a missing test, unless
+it is listed as [equivalent](../tests/harness/mutation/equivalent.py) to the original.
+"""
+
+import json
+import os
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+from harness.mutation.equivalent import EQUIVALENT
+from harness.mutation.mutations import KINDS, about, mutants
+from harness.mutation.runner import PROCESSES, Gauntlet
+from lab.environment import describe, installed_database, open_server
+from lab.records import Outcome
+from support import pgtap
+from support.fixtures import dbname_of
+from support.servers import ROOT
+
+KILLERS = ROOT / "tests" / "lab" / "killers.json"
+"""The test that last detected each mutant. Trying it first shortens a run by hours."""
+
+
+def add_options(add):
+    add("--only", nargs="+", default=[], metavar="NAME", help="mutants, functions or kinds")
+
+
+def run(options):
+    # The runner's pytest processes must not deselect the slow tests.
+    os.environ["PYTEST_ADDOPTS"] = "-m ''"
+    only = set(options.only)
+    selected = [m for m in mutants() if not only or only & {m.name, m.function, m.kind}]
+    if not selected:
+        raise SystemExit(f"--only {' '.join(options.only)} matches no mutant")
+    tested = [mutant for mutant in selected if mutant.name not in EQUIVALENT]
+    with open_server(options.pg) as server, installed_database(server) as dsn:
+        with server.admin(dbname_of(dsn)) as admin:
+            pgtap.load(admin)
+        runner = Gauntlet(server, dbname_of(dsn))
+        killers = find_killers(runner, tested, save=options.save)
+        broken_test = runner.guilty(set(killers.values()))
+        description = describe(server)
+    survivors = [f"{mutant.name}: {mutant.line}" for mutant in tested if mutant not in killers]
+    detected = Counter(mutant.kind for mutant in killers)
+    total = Counter(mutant.kind for mutant in tested)
+    figures = {
+        "mutants": len(selected),
+        "equivalent mutants": len(selected) - len(tested),
+        **{f"detected: {about(k)}": f"{detected[k]} of {total[k]}" for k in KINDS if total[k]},
+    }
+    violations = {
+        "surviving mutants": len(survivors),
+        "tests that fail without a mutant": int(broken_test is not None),
+    }
+    return Outcome(description, figures, violations, [*survivors, broken_test or ""])
+
+
+def find_killers(runner, tested, *, save):
+    """Returns the failing test for each detected mutant, updating KILLERS as results arrive."""
+    known, found = json.loads(KILLERS.read_text()), {}
+    with ThreadPoolExecutor(PROCESSES) as pool:
+        results = pool.map(runner.killer, tested, [known.get(mutant.name) for mutant in tested])
+        for mutant, killer in zip(tested, results, strict=True):
+            print(f"  {mutant.name}: {killer or 'SURVIVED'}", flush=True)
+            known.pop(mutant.name, None)
+            if killer:
+                known[mutant.name] = found[mutant] = killer
+            if save:
+                KILLERS.write_text(json.dumps(known, indent=1, sort_keys=True) + "\n")
+    return found

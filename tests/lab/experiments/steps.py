@@ -1,0 +1,52 @@
+"""Compares random call sequences with a reference model.
+
+Three sessions perform generated steps: enqueue, claim, heartbeat, settle with a current or a stale
+token, cancel, suspend, resume, promote, redrive, begin, savepoint, commit, roll back, and
+termination before a commit. Every result, and the state visible after every step, must match a
+small Python model. At the end, every job that is not dead must finish.
+"""
+
+import time
+from collections import Counter
+from itertools import count
+
+from harness.oracles.state_machine import play
+from harness.races.interleaving import staged
+from lab.environment import describe, installed_database, open_server
+from lab.records import Outcome
+from support.fixtures import dbname_of
+
+MINUTES = 5
+PROMISES = (1, 2, 3, 4, 5, 6, 7, 10)
+TRIALS = "calls"
+
+
+def add_options(add):
+    add("--runs", type=int, default=50, help="sequences per seed (default: %(default)s)")
+
+
+def run(options):
+    with open_server(options.pg) as server:
+        return run_on(server, options.seed, options.runs, options.minutes * 60)
+
+
+def run_on(server, first_seed, runs_per_seed, seconds=0):
+    """Tries successive seeds, at least one, until the time is up or the model disagrees."""
+    deadline = time.monotonic() + seconds
+    results, differences = Counter(), []
+    with installed_database(server) as dsn, staged(server, dbname_of(dsn)) as stage:
+        for seed in count(first_seed):
+            try:
+                results += play(stage, seed, runs_per_seed)
+            except AssertionError as error:
+                notes = getattr(error, "__notes__", [])
+                differences.append("\n".join([f"seed {seed}: {error}", *notes]))
+            if differences or time.monotonic() > deadline:
+                break
+    figures = {
+        "runs": runs_per_seed * (seed - first_seed + 1),
+        "calls": results.total(),
+        "distinct results": len(results),
+    }
+    violations = {"differences from the model": len(differences)}
+    return Outcome(describe(server), figures, violations, differences)

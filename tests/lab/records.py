@@ -1,0 +1,71 @@
+"""The outcome of an experiment and its record in tests/lab/results."""
+
+import json
+import subprocess
+import time
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import Any
+
+from support.servers import ROOT
+
+RESULTS = Path(__file__).parent / "results"
+
+
+@dataclass(frozen=True)
+class Outcome:
+    server: str
+    figures: dict[str, int | float | str]
+    violations: dict[str, int]
+    """Counts that must be 0."""
+    details: list[str] = field(default_factory=list)
+    """Diagnostics to print if there is a violation."""
+    plot: Any = None
+    """A matplotlib figure for the page."""
+
+
+@dataclass(frozen=True)
+class Record:
+    """The last passing run of an experiment."""
+
+    experiment: str
+    release: str
+    date: str
+    commit: str
+    seed: int
+    command: str
+    seconds: int
+    server: str
+    figures: dict[str, int | float | str]
+    violations: dict[str, int]
+    note: str = ""
+    """A remark on this run, such as a difference from the current method."""
+
+    @classmethod
+    def of(cls, options, outcome, started):
+        arguments = f"{options.name} --seed {options.seed}"
+        arguments += f" --minutes {options.minutes:g}" if options.minutes is not None else ""
+        arguments += f" --pg {options.pg}" if options.pg else ""
+        describe = ["git", "describe", "--always", "--dirty=+", "--exclude", "*"]
+        commit = subprocess.run(describe, cwd=ROOT, capture_output=True, text=True).stdout
+        return cls(
+            experiment=options.name,
+            release=max(ROOT.glob("migrations/releases/[0-9]*")).name,
+            date=time.strftime("%Y-%m-%d", time.gmtime(started)),
+            commit=commit.strip() or "unknown",
+            seed=options.seed,
+            command=f"make lab ARGS='{arguments}'",
+            seconds=round(time.time() - started),
+            server=outcome.server,
+            figures=outcome.figures,
+            violations=outcome.violations,
+        )
+
+    @classmethod
+    def load(cls, experiment):
+        """Returns the experiment's record, or None if it has none."""
+        path = RESULTS / f"{experiment}.json"
+        return cls(**json.loads(path.read_text())) if path.exists() else None
+
+    def save(self):
+        (RESULTS / f"{self.experiment}.json").write_text(json.dumps(asdict(self), indent=1) + "\n")

@@ -1,0 +1,27 @@
+"""The lab's command line, records and generated page."""
+
+import pytest
+
+from lab import page, records
+from lab.__main__ import main
+from lab.experiments import crashes
+
+
+def test_the_page_is_current():
+    assert page.PATH.read_text() == page.render(), "run `make lab ARGS=page`"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "lost", "saved"),
+    [([], 0, True), ([], 1, False), (["--no-save"], 0, False), (["--times", "1"], 0, False)],
+)
+def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, lost, saved):
+    outcome = records.Outcome("a server", {"jobs committed": 300}, {"jobs lost": lost})
+    monkeypatch.setattr(crashes, "run", lambda _: outcome)
+    monkeypatch.setattr(records, "RESULTS", tmp_path)
+    monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
+
+    assert main(["crashes", "--seed", "7", *arguments]) == lost
+
+    written = {path.name for path in tmp_path.iterdir()}
+    assert written == ({"crashes.json", "page.md"} if saved else set())
