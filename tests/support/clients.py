@@ -1,19 +1,27 @@
-"""Runs a test with an asynchronous client."""
-
-from __future__ import annotations
+"""Helpers for the tests of the clients."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 
 from pgq_sql import AsyncClient
+from support.sql import scalar
 
 
-def run(database: str, act: Callable[[AsyncClient], Awaitable[object]]) -> None:
-    """Let it act with a client that has a queue q."""
+def live_jobs(conn):
+    """Return the number of live jobs that are visible to the connection."""
+    return scalar(conn, "select count(*) from pgq_sql.jobs")
 
-    async def main() -> None:
+
+def claim_one(client, queue="q"):
+    (job,) = client.claim(queue, "me")
+    return job
+
+
+def run(database, scenario):
+    """Run `scenario(client)` with an AsyncClient, after creating the queue "q"."""
+
+    async def main():
         async with AsyncClient(database) as client:
             await client.create_queue("q")
-            await act(client)
+            await scenario(client)
 
     asyncio.run(main())

@@ -1,13 +1,13 @@
-"""Other people's connections, driven alike: SQLAlchemy's, Django's, psycopg2's, asyncpg's."""
+"""One synchronous interface to the connections of every library that `conn=` supports."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 import asyncpg
 import django.db
@@ -29,15 +29,17 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from pgq_sql import AsyncClient, Client
 
+SPECIAL = "ä ' \" \\ \\' % %% %s %(queue)s :queue ::text $1 {,} NULL \n é😀"
+"""Text with the quotes, escapes and placeholders of every driver."""
 
-def now(value: Any) -> Any:
-    """Of a library that does not wait."""
+
+def identity(value):
     return value
 
 
 @dataclass
-class Theirs:
-    """Somebody's connection, in a transaction of its own; and a client that joins it."""
+class Application:
+    """An application's connection with an open transaction, and a client to call through it."""
 
     client: Any
     conn: Any
@@ -45,38 +47,35 @@ class Theirs:
     commit: Callable[[], Any]
     rollback: Callable[[], Any]
     savepoint: Callable[[], Callable[[], Any]]
-    """Begins one; the answer takes back what was done since."""
+    """Creates a savepoint and returns a function that rolls back to it."""
     error: type[Exception]
-    """What the library raises for a fault of the database."""
-    wait: Callable[[Any], Any] = now
+    """The library's exception class for database errors."""
+    wait: Callable[[Any], Any] = identity
 
-    def call(self, method: str, *arguments: Any, **options: Any) -> Any:
+    def call(self, method, *arguments, **options):
         """Call the client's method in the transaction."""
         return self.wait(getattr(self.client, method)(*arguments, conn=self.conn, **options))
 
 
-Opener: TypeAlias = Callable[..., AbstractContextManager[Theirs]]
-
-
-def url(database: str, driver: str) -> str:
+def url(database, driver):
     """The database's URL for SQLAlchemy."""
     if driver == "pg8000":
-        given = conninfo_to_dict(database)
-        if str(given["host"]).startswith("/"):
-            socket = f"?unix_sock={given['host']}/.s.PGSQL.{given['port']}"
+        parts = conninfo_to_dict(database)
+        if str(parts["host"]).startswith("/"):
+            socket = f"?unix_sock={parts['host']}/.s.PGSQL.{parts['port']}"
             database = database.partition("?")[0] + socket
     return database.replace("postgresql://", f"postgresql+{driver}://", 1)
 
 
 @contextmanager
-def native(database: str, **options: Any) -> Iterator[Theirs]:
+def open_psycopg(database, **options):
     with psycopg.connect(database) as conn, Client(database, **options) as client:
 
-        def savepoint() -> Callable[[], object]:
+        def savepoint():
             conn.execute("savepoint here")
             return lambda: conn.execute("rollback to here")
 
-        yield Theirs(
+        yield Application(
             client,
             conn,
             lambda text: conn.execute(text.encode()),
@@ -88,17 +87,17 @@ def native(database: str, **options: Any) -> Iterator[Theirs]:
 
 
 @contextmanager
-def of_sqlalchemy(kind: str, driver: str, database: str, **options: Any) -> Iterator[Theirs]:
+def open_sqlalchemy(kind, driver, database, **options):
     engine = sa.create_engine(url(database, driver))
-    make: dict[str, Callable[[], Any]] = {
+    factories = {
         "connection": engine.connect,
         "session": lambda: Session(engine),
         "scoped_session": lambda: scoped_session(sessionmaker(engine)),
     }
-    conn = make[kind]()
+    conn = factories[kind]()
     with Client(database, **options) as client:
         try:
-            yield Theirs(
+            yield Application(
                 client,
                 conn,
                 lambda text: conn.execute(sa.text(text)),
@@ -113,24 +112,24 @@ def of_sqlalchemy(kind: str, driver: str, database: str, **options: Any) -> Iter
 
 
 @contextmanager
-def of_async_sqlalchemy(kind: str, driver: str, database: str, **options: Any) -> Iterator[Theirs]:
-    with waiting() as wait:
+def open_async_sqlalchemy(kind, driver, database, **options):
+    with event_loop() as wait:
         engine = create_async_engine(url(database, driver))
-        make: dict[str, Callable[[], Any]] = {
+        factories = {
             "connection": lambda: wait(engine.connect()),
             "session": lambda: AsyncSession(engine),
             "scoped_session": lambda: async_scoped_session(
                 async_sessionmaker(engine), scopefunc=lambda: None
             ),
         }
-        conn, client = make[kind](), AsyncClient(database, **options)
+        conn, client = factories[kind](), AsyncClient(database, **options)
 
-        def savepoint() -> Callable[[], Any]:
-            made = wait(conn.begin_nested())
-            return lambda: wait(made.rollback())
+        def savepoint():
+            started = wait(conn.begin_nested())
+            return lambda: wait(started.rollback())
 
         try:
-            yield Theirs(
+            yield Application(
                 client,
                 conn,
                 lambda text: wait(conn.execute(sa.text(text))),
@@ -147,24 +146,24 @@ def of_async_sqlalchemy(kind: str, driver: str, database: str, **options: Any) -
 
 
 @contextmanager
-def of_asyncpg(pooled: bool, database: str, **options: Any) -> Iterator[Theirs]:
-    with waiting() as wait:
+def open_asyncpg(pooled, database, **options):
+    with event_loop() as wait:
         client = AsyncClient(database, **options)
-        pool: Any = wait(asyncpg.create_pool(database, min_size=0, max_size=1)) if pooled else None
-        conn: Any = wait(pool.acquire() if pooled else asyncpg.connect(database))
+        pool = wait(asyncpg.create_pool(database, min_size=0, max_size=1)) if pooled else None
+        conn = wait(pool.acquire() if pooled else asyncpg.connect(database))
 
-        def begin() -> Any:
-            made = conn.transaction()
-            wait(made.start())
-            return made
+        def begin():
+            started = conn.transaction()
+            wait(started.start())
+            return started
 
-        def savepoint() -> Callable[[], Any]:
-            made = begin()
-            return lambda: wait(made.rollback())
+        def savepoint():
+            started = begin()
+            return lambda: wait(started.rollback())
 
         outer = begin()
         try:
-            yield Theirs(
+            yield Application(
                 client,
                 conn,
                 lambda text: wait(conn.execute(text)),
@@ -182,34 +181,36 @@ def of_asyncpg(pooled: bool, database: str, **options: Any) -> Iterator[Theirs]:
 
 
 @contextmanager
-def of_psycopg2(database: str, **options: Any) -> Iterator[Theirs]:
+def open_psycopg2(database, **options):
     conn = psycopg2.connect(database)
 
-    def sql(text: str) -> None:
+    def sql(text):
         with conn.cursor() as cursor:
             cursor.execute(text)
 
-    def savepoint() -> Callable[[], None]:
+    def savepoint():
         sql("savepoint here")
         return lambda: sql("rollback to here")
 
     with Client(database, **options) as client:
         try:
-            yield Theirs(client, conn, sql, conn.commit, conn.rollback, savepoint, psycopg2.Error)
+            yield Application(
+                client, conn, sql, conn.commit, conn.rollback, savepoint, psycopg2.Error
+            )
         finally:
             conn.close()
 
 
 @contextmanager
-def of_django(proxy: bool, database: str, **options: Any) -> Iterator[Theirs]:
+def open_django(proxy, database, **options):
     with django_on(database) as conn, Client(database, **options) as client:
         conn.set_autocommit(False)
 
-        def sql(text: str) -> None:
+        def sql(text):
             with conn.cursor() as cursor:
                 cursor.execute(text)
 
-        yield Theirs(
+        yield Application(
             client,
             django.db.connection if proxy else conn,
             sql,
@@ -221,21 +222,21 @@ def of_django(proxy: bool, database: str, **options: Any) -> Iterator[Theirs]:
 
 
 @contextmanager
-def django_on(database: str) -> Iterator[Any]:
-    """Django's default connection, as if its settings named this database."""
+def django_on(database):
+    """Configure Django's default connection for the database, and yield it."""
     if not settings.configured:
         settings.configure(USE_TZ=True, TIME_ZONE="Asia/Kathmandu", LOGGING_CONFIG=None)
         django.setup()
-    given = conninfo_to_dict(database)
+    parts = conninfo_to_dict(database)
     django.db.connections.settings = django.db.connections.configure_settings(
         {
             "default": {
                 "ENGINE": "django.db.backends.postgresql",
-                "NAME": given["dbname"],
-                "HOST": given["host"],
-                "PORT": given["port"],
-                "USER": given["user"],
-                "PASSWORD": given["password"],
+                "NAME": parts["dbname"],
+                "HOST": parts["host"],
+                "PORT": parts["port"],
+                "USER": parts["user"],
+                "PASSWORD": parts["password"],
             }
         }
     )
@@ -248,33 +249,33 @@ def django_on(database: str) -> Iterator[Any]:
 
 
 @contextmanager
-def waiting() -> Iterator[Callable[[Awaitable[Any]], Any]]:
-    """Waits for what is awaitable, in one event loop."""
+def event_loop():
+    """Yield a function that runs awaitables to completion in one event loop."""
 
-    async def one(awaitable: Awaitable[Any]) -> Any:
+    async def resolve(awaitable):
         return await awaitable
 
     with asyncio.Runner() as runner:
-        yield lambda awaitable: runner.run(one(awaitable))
+        yield lambda awaitable: runner.run(resolve(awaitable))
 
 
-KINDS: dict[str, Opener] = {
-    "sqlalchemy connection, psycopg2": partial(of_sqlalchemy, "connection", "psycopg2"),
-    "sqlalchemy connection, psycopg": partial(of_sqlalchemy, "connection", "psycopg"),
-    "sqlalchemy connection, pg8000": partial(of_sqlalchemy, "connection", "pg8000"),
-    "sqlalchemy session, psycopg2": partial(of_sqlalchemy, "session", "psycopg2"),
-    "sqlalchemy scoped session, psycopg2": partial(of_sqlalchemy, "scoped_session", "psycopg2"),
-    "sqlalchemy async connection, asyncpg": partial(of_async_sqlalchemy, "connection", "asyncpg"),
-    "sqlalchemy async connection, psycopg": partial(of_async_sqlalchemy, "connection", "psycopg"),
-    "sqlalchemy async session, asyncpg": partial(of_async_sqlalchemy, "session", "asyncpg"),
+KINDS = {
+    "sqlalchemy connection, psycopg2": partial(open_sqlalchemy, "connection", "psycopg2"),
+    "sqlalchemy connection, psycopg": partial(open_sqlalchemy, "connection", "psycopg"),
+    "sqlalchemy connection, pg8000": partial(open_sqlalchemy, "connection", "pg8000"),
+    "sqlalchemy session, psycopg2": partial(open_sqlalchemy, "session", "psycopg2"),
+    "sqlalchemy scoped session, psycopg2": partial(open_sqlalchemy, "scoped_session", "psycopg2"),
+    "sqlalchemy async connection, asyncpg": partial(open_async_sqlalchemy, "connection", "asyncpg"),
+    "sqlalchemy async connection, psycopg": partial(open_async_sqlalchemy, "connection", "psycopg"),
+    "sqlalchemy async session, asyncpg": partial(open_async_sqlalchemy, "session", "asyncpg"),
     "sqlalchemy async scoped session, asyncpg": partial(
-        of_async_sqlalchemy, "scoped_session", "asyncpg"
+        open_async_sqlalchemy, "scoped_session", "asyncpg"
     ),
-    "asyncpg": partial(of_asyncpg, False),
-    "asyncpg, of a pool": partial(of_asyncpg, True),
-    "psycopg2": of_psycopg2,
-    "django": partial(of_django, False),
-    "django, its proxy": partial(of_django, True),
+    "asyncpg": partial(open_asyncpg, False),
+    "asyncpg pool": partial(open_asyncpg, True),
+    "psycopg2": open_psycopg2,
+    "django": partial(open_django, False),
+    "django proxy": partial(open_django, True),
 }
 DRIVERS = {
     name: KINDS[name]
@@ -288,4 +289,4 @@ DRIVERS = {
         "django",
     )
 }
-"""One for each way in which a call travels."""
+"""The subset of KINDS that differ in how they send statements and read results."""

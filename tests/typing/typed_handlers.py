@@ -1,4 +1,4 @@
-"""What workers take as handlers, and what handlers get."""
+"""The handler types that workers accept, and the types that handlers receive."""
 
 # pyright: reportUnnecessaryTypeIgnoreComment=true
 
@@ -41,15 +41,15 @@ def handle(job: RunningJob) -> None:
     raise Retry(timedelta(seconds=5))
 
 
-def answers(job: RunningJob) -> dict[str, int]:
+def with_result(job: RunningJob) -> dict[str, int]:
     raise DeadLetter("never")
 
 
 def any_job(job: Job) -> None:
-    """What needs no more than a job may be either's."""
+    """A handler may declare its argument as the base class `Job`."""
 
 
-async def wait(job: AsyncRunningJob) -> int:
+async def async_handle(job: AsyncRunningJob) -> int:
     async with job.transaction() as conn:
         assert_type(conn, psycopg.AsyncConnection[Any])
     return 1
@@ -62,12 +62,12 @@ def handle_all(batch: Batch) -> list[object]:
     return [job.payload for job in batch]
 
 
-async def wait_all(batch: AsyncBatch) -> None:
+async def async_handle_all(batch: AsyncBatch) -> None:
     assert_type(batch[0], AsyncRunningJob)
 
 
 class Method:
-    """A handler may be a method, or an object."""
+    """A handler may be a bound method or a callable object."""
 
     def handle(self, job: RunningJob) -> None: ...
 
@@ -77,9 +77,9 @@ class Method:
 def no_job() -> None: ...
 
 
-def threads(client: Client, waits: AsyncClient) -> None:
+def threads(client: Client, async_client: AsyncClient) -> None:
     method = Method()
-    worker = Worker(client, {"a": handle, "b": answers, "c": any_job}, concurrency=4)
+    worker = Worker(client, {"a": handle, "b": with_result, "c": any_job}, concurrency=4)
     assert_type(worker.run(signals=True, until_idle=True), Report)
     Worker(client, {"a": method.handle, "b": method, "c": lambda job: job.payload})
     Worker(
@@ -90,47 +90,49 @@ def threads(client: Client, waits: AsyncClient) -> None:
         listener_dsn="host=x",
     )
     worker.stop(now=True)
-    soon, never = timedelta(seconds=5), (KeyError, ValueError)
+    timeout, fatal = timedelta(seconds=5), (KeyError, ValueError)
     Worker(
         client,
         {
-            "a": Consumer(handle, weight=3, limit=1, timeout=soon, dead_letter_on=never),
+            "a": Consumer(handle, weight=3, limit=1, timeout=timeout, dead_letter_on=fatal),
             "b": BatchConsumer(handle_all, size=50),
             "c": handle,
         },
     )
 
-    Worker(client, {"a": wait})  # type: ignore[dict-item]
+    Worker(client, {"a": async_handle})  # type: ignore[dict-item]
     Worker(client, {"a": no_job})  # type: ignore[dict-item]
     Worker(client, {"a": 1})  # type: ignore[dict-item]
     Worker(client, {"a": handle_all})  # type: ignore[dict-item]
-    Worker(client, {"a": Consumer(wait)})  # type: ignore[arg-type]
+    Worker(client, {"a": Consumer(async_handle)})  # type: ignore[arg-type]
     Worker(client, {"a": Consumer(handle_all)})  # type: ignore[arg-type]
     Worker(client, {"a": BatchConsumer(handle)})  # type: ignore[arg-type]
     Consumer(handle, timeout=5)  # type: ignore[arg-type]
     Consumer(handle, 3)  # type: ignore[call-arg]
     Worker(client, handle)  # type: ignore[arg-type]
-    Worker(waits, {"a": handle})  # type: ignore[arg-type]
+    Worker(async_client, {"a": handle})  # type: ignore[arg-type]
     Worker(client, {"a": handle}, poll_interval=0.5)  # type: ignore[arg-type]
 
 
 async def tasks(client: AsyncClient, blocking: Client) -> None:
-    worker = AsyncWorker(client, {"a": wait})
+    worker = AsyncWorker(client, {"a": async_handle})
     assert_type(await worker.run(until_idle=True), Report)
 
-    AsyncWorker(client, {"a": Consumer(wait, limit=3), "b": BatchConsumer(wait_all)})
+    AsyncWorker(
+        client, {"a": Consumer(async_handle, limit=3), "b": BatchConsumer(async_handle_all)}
+    )
 
     AsyncWorker(client, {"a": BatchConsumer(handle_all)})  # type: ignore[arg-type]
     AsyncWorker(client, {"a": handle})  # type: ignore[dict-item]
     AsyncWorker(client, {"a": any_job})  # type: ignore[dict-item]
-    AsyncWorker(blocking, {"a": wait})  # type: ignore[arg-type]
+    AsyncWorker(blocking, {"a": async_handle})  # type: ignore[arg-type]
     print(worker.run().acked)  # type: ignore[attr-defined]
 
 
-async def tests(client: Client, waits: AsyncClient) -> None:
+async def tests(client: Client, async_client: AsyncClient) -> None:
     assert_type(drain(client, {"a": handle}, limit=1), Drained)
-    assert_type(await async_drain(waits, {"a": wait}), Drained)
+    assert_type(await async_drain(async_client, {"a": async_handle}), Drained)
     assert_type(assert_enqueued(client, "a", payload=1, state="ready"), list[JobState])
 
-    drain(client, {"a": wait})  # type: ignore[dict-item]
+    drain(client, {"a": async_handle})  # type: ignore[dict-item]
     assert_enqueued(client, "a", state="asleep")  # type: ignore[arg-type]

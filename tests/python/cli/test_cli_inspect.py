@@ -201,8 +201,8 @@ def test_observer_can_run_read_only_commands(database, client, role, connect):
         ("top", "--twice"),
     ],
 )
-def test_usage_error(arguments):
-    result = pgq(UNREACHABLE, *arguments, fails=True)
+def test_usage_error(arguments, database):
+    result = pgq(database, *arguments, fails=True)
     assert (result.code, result.out) == (2, "")
     assert result.err.startswith("pgq: ")
     assert result.err.endswith(f"See python -m pgq_sql.cli {arguments[0]} --help.\n")

@@ -1,9 +1,6 @@
-"""The client: every method, and its answers."""
-
-from __future__ import annotations
+"""The client's basic methods and their results."""
 
 import struct
-from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -15,42 +12,29 @@ import pgq_sql
 from pgq_sql import Client, Enqueued, Job, Outcome, Swept
 from pgq_sql._db._json import dumps
 from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, TimestampLoader
-from support.fixtures import Connect
-from support.servers import Connection
+from support.clients import claim_one
 
 SECOND = timedelta(seconds=1)
 LONG_AGO = datetime(2000, 1, 1, tzinfo=UTC)
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-def claim_one(client: Client, queue: str = "q") -> Job:
-    (job,) = client.claim(queue, "me")
-    return job
-
-
 class TestProduce:
-    def test_enqueue(self, client: Client) -> None:
-        answer = client.enqueue("q", {"to": "a"})
-        assert answer == Enqueued(answer.job_id, "inserted")
+    def test_enqueue(self, client):
+        result = client.enqueue("q", {"to": "a"})
+        assert result == Enqueued(result.job_id, "inserted")
         job = claim_one(client)
-        assert (job.job_id, job.payload, job.headers) == (answer.job_id, {"to": "a"}, None)
+        assert (job.job_id, job.payload, job.headers) == (result.job_id, {"to": "a"}, None)
 
-    def test_payload_is_an_empty_object_unless_given(self, client: Client) -> None:
+    def test_payload_is_an_empty_object_unless_given(self, client):
         client.enqueue("q")
         assert claim_one(client).payload == {}
 
     @pytest.mark.parametrize("payload", [None, 0, "text", [1, None], {"ä": {"€": "😀"}}])
-    def test_any_json_value(self, client: Client, payload: object) -> None:
+    def test_any_json_value(self, client, payload):
         client.enqueue("q", payload)
         assert claim_one(client).payload == payload
 
-    def test_every_option(self, client: Client, conn: Connection) -> None:
+    def test_every_option(self, client, conn):
         client.enqueue(
             "q",
             priority=7,
@@ -76,23 +60,23 @@ class TestProduce:
             *("[0.5,1]", {"trace": "x"}),
         )
 
-    def test_run_at(self, client: Client) -> None:
+    def test_run_at(self, client):
         then = datetime.now(UTC) + 60 * SECOND
         client.enqueue("q", run_at=then)
         assert client.claim("q", "me") == []
         assert client.next_run_at("q") == then
 
-    def test_delay_wins_over_run_at(self, client: Client) -> None:
+    def test_delay_overrides_run_at(self, client):
         client.enqueue("q", run_at=datetime.now(UTC) + 60 * SECOND, delay=timedelta(0))
         assert len(client.claim("q", "me")) == 1
 
-    def test_enqueue_many(self, client: Client) -> None:
-        answers = client.enqueue_many(
+    def test_enqueue_many(self, client):
+        results = client.enqueue_many(
             "q", ["a", None, "c"], priorities=[1, None, 2], headers=[None, {"h": 1}, None]
         )
-        assert answers == [
-            Outcome(place, answer.job_id, "inserted")
-            for place, answer in enumerate(answers, start=1)
+        assert results == [
+            Outcome(index, result.job_id, "inserted")
+            for index, result in enumerate(results, start=1)
         ]
         jobs = client.claim("q", "me", 10)
         assert [(job.payload, job.priority, job.headers) for job in jobs] == [
@@ -101,7 +85,7 @@ class TestProduce:
             (None, 0, {"h": 1}),
         ]
 
-    def test_enqueue_many_with_times(self, client: Client) -> None:
+    def test_enqueue_many_with_times(self, client):
         client.enqueue_many(
             "q",
             [1, 2, 3],
@@ -112,10 +96,10 @@ class TestProduce:
         jobs = client.claim("q", "me", 10)
         assert [(job.payload, job.max_attempts) for job in jobs] == [(1, 1)]
 
-    def test_enqueue_many_of_none(self, client: Client) -> None:
+    def test_enqueue_many_with_no_payloads(self, client):
         assert client.enqueue_many("q", []) == []
 
-    def test_what_json_accepts_comes_back_equal(self, conn: Connection) -> None:
+    def test_accepted_json_round_trips_through_jsonb(self, conn):
         scalars = st.none() | st.booleans() | st.integers() | st.text()
         values = st.recursive(
             scalars,
@@ -123,9 +107,9 @@ class TestProduce:
             max_leaves=10,
         )
 
-        @settings(max_examples=100, deadline=None)
+        @settings(max_examples=100, deadline=None, derandomize=True)
         @given(values)
-        def check(value: object) -> None:
+        def check(value):
             try:
                 text = dumps(value)
             except pgq_sql.InvalidJson:
@@ -136,7 +120,7 @@ class TestProduce:
 
 
 class TestConsume:
-    def test_claim(self, client: Client) -> None:
+    def test_claim(self, client):
         before = client.enqueue("q", {"n": 1}, headers={"h": [1]})
         job = claim_one(client)
         assert job == Job(
@@ -160,24 +144,24 @@ class TestConsume:
         assert job.run_at.tzinfo is UTC
         assert job.run_at <= job.observed_at
 
-    def test_claim_nothing(self, client: Client) -> None:
+    def test_claim_nothing(self, client):
         assert client.claim("q", "me", 10) == []
         client.enqueue("q")
         assert client.claim("q", "me", 0) == []
 
-    def test_claim_with_its_own_lease(self, client: Client) -> None:
+    def test_claim_overrides_the_visibility_timeout(self, client):
         client.enqueue("q")
         (job,) = client.claim("q", "me", visibility_timeout=2 * SECOND)
         assert job.lease_until - job.observed_at == 2 * SECOND
 
-    def test_ack(self, client: Client) -> None:
+    def test_ack(self, client):
         client.enqueue("q")
         job = claim_one(client)
         assert client.ack(job.job_id, job.token + 1) == "lost"
         assert client.ack(job.job_id, job.token) == "acked"
         assert client.ack(job.job_id, job.token) == "gone"
 
-    def test_retry(self, client: Client) -> None:
+    def test_retry(self, client):
         client.enqueue("q", max_attempts=2)
         job = claim_one(client)
         assert client.retry(job.job_id, job.token, "first", delay=timedelta(0)) == "retried"
@@ -187,7 +171,7 @@ class TestConsume:
         assert client.retry(again.job_id, again.token, "second") == "dead"
         assert client.retry(again.job_id, again.token) == "gone"
 
-    def test_dead_letter(self, client: Client, conn: Connection) -> None:
+    def test_dead_letter(self, client, conn):
         client.enqueue("q", {"a": 1})
         job = claim_one(client)
         assert client.dead_letter(job.job_id, job.token + 1) == "lost"
@@ -196,7 +180,7 @@ class TestConsume:
         dead = conn.execute("select job_id, error, payload from pgq_sql.dead_jobs").fetchall()
         assert dead == [(job.job_id, "why", {"a": 1})]
 
-    def test_release(self, client: Client) -> None:
+    def test_release(self, client):
         client.enqueue("q")
         job = claim_one(client)
         assert client.release(job.job_id, job.token) == "released"
@@ -206,7 +190,7 @@ class TestConsume:
         assert client.claim("q", "me") == []
         assert client.release(again.job_id, again.token) == "lost"
 
-    def test_heartbeat(self, client: Client) -> None:
+    def test_heartbeat(self, client):
         client.enqueue("q")
         job = claim_one(client)
         beat = client.heartbeat(job.job_id, job.token, extend=60 * SECOND)
@@ -215,7 +199,7 @@ class TestConsume:
         lost = client.heartbeat(job.job_id, job.token + 1)
         assert (lost.outcome, lost.lease_until) == ("lost", None)
 
-    def test_heartbeat_many(self, client: Client) -> None:
+    def test_heartbeat_many(self, client):
         client.enqueue_many("q", [1, 2])
         one, two = client.claim("q", "me", 2)
         beats = client.heartbeat_many(
@@ -232,32 +216,32 @@ class TestConsume:
             None,
         ]
 
-    def test_many_answer_in_input_order(self, client: Client) -> None:
+    def test_batch_outcomes_are_in_input_order(self, client):
         client.enqueue_many("q", list(range(9)))
         jobs = client.claim("q", "me", 9)
         ids, tokens = [job.job_id for job in jobs], [job.token for job in jobs]
 
-        def pick(*places: int) -> tuple[list[int], list[int]]:
-            return [ids[place] for place in places], [tokens[place] for place in places]
+        def pick(*indexes):
+            return [ids[index] for index in indexes], [tokens[index] for index in indexes]
 
-        def answers(outcomes: list[Outcome]) -> list[tuple[int, int, str]]:
+        def summary(outcomes):
             return [(one.ordinal, ids.index(one.job_id), one.outcome) for one in outcomes]
 
-        assert answers(client.ack_many(*pick(1, 0))) == [(1, 1, "acked"), (2, 0, "acked")]
-        assert answers(
+        assert summary(client.ack_many(*pick(1, 0))) == [(1, 1, "acked"), (2, 0, "acked")]
+        assert summary(
             client.retry_many(*pick(3, 2, 0), ["e", None, "f"], delays=[SECOND, None, None])
         ) == [(1, 3, "retried"), (2, 2, "retried"), (3, 0, "gone")]
-        assert answers(client.dead_letter_many(*pick(5, 4), ["e", None])) == [
+        assert summary(client.dead_letter_many(*pick(5, 4), ["e", None])) == [
             (1, 5, "dead"),
             (2, 4, "dead"),
         ]
-        assert answers(client.release_many(*pick(7, 6, 3), delays=[None, SECOND, None])) == [
+        assert summary(client.release_many(*pick(7, 6, 3), delays=[None, SECOND, None])) == [
             (1, 7, "released"),
             (2, 6, "released"),
             (3, 3, "lost"),
         ]
 
-    def test_wait(self, client: Client, connect: Connect) -> None:
+    def test_wait(self, client, connect):
         session = connect()
         channel = client.wait_begin("q", conn=session)
         session.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
@@ -270,11 +254,11 @@ class TestConsume:
 
 
 class TestAdminister:
-    def test_create_queue(self, client: Client) -> None:
+    def test_create_queue(self, client):
         assert client.create_queue("new") is True
         assert client.create_queue("new") is False
 
-    def test_every_setting(self, client: Client, conn: Connection) -> None:
+    def test_every_setting(self, client, conn):
         client.create_queue(
             "new",
             max_attempts=2,
@@ -300,14 +284,14 @@ class TestAdminister:
             *(False, 6),
         )
 
-    def test_next_run_at(self, client: Client) -> None:
+    def test_next_run_at(self, client):
         assert client.next_run_at("q") is None
         client.enqueue("q")
         assert client.next_run_at("q") == claim_one(client).run_at
         assert client.next_run_at("q") is None
 
     @pytest.mark.parametrize(
-        ("microseconds", "instant"),
+        ("microseconds", "expected"),
         [
             (0, EPOCH),
             (-1, EPOCH - timedelta(microseconds=1)),
@@ -315,29 +299,29 @@ class TestAdminister:
             (-(2**63), EARLIEST),
         ],
     )
-    def test_no_instant_is_beyond_the_calendar(self, microseconds: int, instant: datetime) -> None:
-        assert TimestampLoader(0).load(struct.pack("!q", microseconds)) == instant
+    def test_timestamps_are_clamped(self, microseconds, expected):
+        assert TimestampLoader(0).load(struct.pack("!q", microseconds)) == expected
 
-    def test_sweep(self, client: Client) -> None:
+    def test_sweep(self, client):
         done = client.sweep()
         assert done
         assert all(isinstance(one, Swept) and one.count == 0 for one in done)
         assert client.sweep(1) == done
 
-    def test_access(self, client: Client, role: Callable[[], str]) -> None:
+    def test_access(self, client, role):
         dsn = role()
         user = conninfo.conninfo_to_dict(dsn)["user"]
         assert isinstance(user, str)
-        with Client(dsn) as stranger:
+        with Client(dsn) as unprivileged:
             with pytest.raises(pgq_sql.NotAllowed):
-                stranger.enqueue("q")
+                unprivileged.enqueue("q")
             client.grant_access(user, "producer")
-            stranger.enqueue("q")
+            unprivileged.enqueue("q")
             with pytest.raises(pgq_sql.NotAllowed):
-                stranger.claim("q", "me")
+                unprivileged.claim("q", "me")
             client.revoke_access(user, "producer")
             with pytest.raises(pgq_sql.NotAllowed):
-                stranger.enqueue("q")
+                unprivileged.enqueue("q")
 
-    def test_schema_version(self, client: Client) -> None:
+    def test_schema_version(self, client):
         assert client.schema_version() == client.check() == "0002"

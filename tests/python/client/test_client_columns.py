@@ -25,9 +25,10 @@ def test_every_function_with_result_columns_is_listed(conn):
 
 
 def test_no_module_selects_all_columns():
-    modules = (ROOT / "python").rglob("*.py")
+    # The demo prints an example query for psql.
+    modules = [path for path in (ROOT / "python").rglob("*.py") if "_demo" not in path.parts]
     found = {m.name for m in modules if re.search(r"select (\w+\.)?\* from", m.read_text())}
-    assert found <= {"demo.py"}  # prints an example for psql
+    assert found == set()
 
 
 def test_prepared_claim_survives_a_new_result_column(database, conn, connect):

@@ -1,32 +1,16 @@
-"""What the client refuses, and how."""
+"""The exceptions that the client raises."""
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
-from typing import Any
 
 import psycopg
 import pytest
 
 import pgq_sql
-from pgq_sql import Client, Job
+from pgq_sql import Client
 from pgq_sql.errors import MIGRATE
-from support.servers import Connection
+from support.clients import claim_one
 
 SECOND = timedelta(seconds=1)
-
-
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-def claim_one(client: Client, queue: str = "q") -> Job:
-    (job,) = client.claim(queue, "me")
-    return job
 
 
 class TestErrors:
@@ -47,19 +31,13 @@ class TestErrors:
             (pgq_sql.InvalidJson, "22023", lambda c: c.enqueue("q", float("nan"))),
         ],
     )
-    def test_sqlstate_makes_the_class(
-        self,
-        client: Client,
-        error: type[pgq_sql.PgqError],
-        sqlstate: str,
-        call: Callable[[Client], object],
-    ) -> None:
+    def test_sqlstate_selects_the_class(self, shared_client, error, sqlstate, call):
         with pytest.raises(error) as caught:
-            call(client)
+            call(shared_client)
         assert type(caught.value) is error
         assert caught.value.sqlstate == sqlstate
 
-    def test_says_what_and_what_to_do(self, client: Client) -> None:
+    def test_message_detail_and_hint(self, client):
         with pytest.raises(pgq_sql.QueueNotFound) as caught:
             client.enqueue("no")
         error = caught.value
@@ -83,11 +61,11 @@ class TestErrors:
             lambda c: c.create_queue("q", notify=1),
         ],
     )
-    def test_wrong_type_never_reaches_the_database(self, call: Callable[[Any], object]) -> None:
+    def test_wrong_type_never_reaches_the_database(self, call):
         with Client("host=/nowhere") as client, pytest.raises(TypeError, match="must be"):
             call(client)
 
-    def test_naive_datetime_is_refused(self) -> None:
+    def test_naive_datetime_is_rejected(self):
         naive = datetime(2030, 1, 1)
         with Client("host=/nowhere") as client:
             with pytest.raises(pgq_sql.InvalidArgument, match="run_at must have a time zone"):
@@ -95,11 +73,11 @@ class TestErrors:
             with pytest.raises(pgq_sql.InvalidArgument, match="run_ats must have a time zone"):
                 client.enqueue_many("q", [1], run_ats=[naive])
 
-    def test_unreachable_stays_psycopgs(self) -> None:
+    def test_connection_failure_raises_the_psycopg_error(self):
         with Client("host=/nowhere") as client, pytest.raises(psycopg.OperationalError):
             client.enqueue("q")
 
-    def test_no_schema(self, empty_database: str) -> None:
+    def test_no_schema(self, empty_database):
         with Client(empty_database) as client:
             for call in (client.check, lambda: client.enqueue("q")):
                 with pytest.raises(pgq_sql.VersionMismatch) as caught:
@@ -110,7 +88,7 @@ class TestErrors:
         ("release", "hint"),
         [("0000", MIGRATE), ("9999", "Upgrade the package pgq_sql.")],
     )
-    def test_other_release(self, client: Client, conn: Connection, release: str, hint: str) -> None:
+    def test_other_release(self, client, conn, release, hint):
         body = f"'begin return ''{release}''; end'"
         conn.execute(
             "create or replace function pgq_sql.schema_version() returns text"
@@ -124,7 +102,7 @@ class TestErrors:
         assert caught.value.hint == hint
         assert caught.value.sqlstate == "JQ006"
 
-    def test_closed_client_refuses_every_call(self, client: Client, conn: Connection) -> None:
+    def test_closed_client_rejects_every_call(self, client, conn):
         client.close()
         client.close()
         for call in (
@@ -136,29 +114,29 @@ class TestErrors:
             with pytest.raises(pgq_sql.Closed, match="the client is closed"):
                 call()
 
-    def test_odd_schema_name(self, database: str) -> None:
-        odd = 'odd "%s" näme'
+    def test_schema_name_is_quoted(self, database):
+        schema = 'odd "%s" näme'
         with (
-            Client(database, schema=odd) as client,
-            pytest.raises(pgq_sql.VersionMismatch) as lacks,
+            Client(database, schema=schema) as client,
+            pytest.raises(pgq_sql.VersionMismatch) as caught,
         ):
             client.check()
-        assert odd in str(lacks.value)
+        assert schema in str(caught.value)
         with pytest.raises(pgq_sql.InvalidArgument):
             Client(database, schema="")
 
 
 class TestEncoders:
-    def test_own_dumps_and_loads(self, database: str) -> None:
+    def test_custom_dumps_and_loads(self, database):
         with Client(database, dumps=lambda _: b'{"own": 1}', loads=str.upper) as client:
             client.create_queue("q")
             client.enqueue("q", object())
             assert claim_one(client).payload == '{"OWN": 1}'
 
     @pytest.mark.parametrize("text", ["NaN", '"\\u0000"', "{", '"\\ud800"', '"\ud800"', ""])
-    def test_own_dumps_that_answers_no_json(self, database: str, text: str) -> None:
+    def test_custom_dumps_returns_invalid_json(self, shared_database, text):
         with (
-            Client(database, dumps=lambda _: text) as client,
+            Client(shared_database, dumps=lambda _: text) as client,
             pytest.raises(pgq_sql.InvalidArgument),
         ):
             client.enqueue("q")
@@ -177,6 +155,6 @@ class TestEncoders:
         ("grant_access", 2),
     ],
 )
-def test_none_for_what_is_required(client: Client, method: str, arguments: int) -> None:
+def test_required_argument_is_none(shared_client, method, arguments):
     with pytest.raises(pgq_sql.InvalidArgument):
-        getattr(client, method)(*[None] * arguments)
+        getattr(shared_client, method)(*[None] * arguments)

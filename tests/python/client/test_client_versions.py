@@ -6,13 +6,12 @@ from contextlib import closing
 
 import psycopg2
 import pytest
-from typer.testing import CliRunner
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, VersionMismatch, Worker
 from pgq_sql._schema import _install, _releases
 from pgq_sql._schema._versions import PACKAGE
-from pgq_sql.cli import app
 from pgq_sql.errors import _ADDED_IN
+from support.cli import invoke
 from support.install_methods import NEWEST, pgq
 
 NEXT = f"{int(NEWEST) + 1:04}"
@@ -73,7 +72,7 @@ def test_workers_finish_jobs(supported):
 
 def test_commands_succeed(supported):
     for command in ("create q", "enqueue q 1", "queues", "stats", "jobs", "dead", "doctor"):
-        result = CliRunner().invoke(app, command, env={"PGQ_DSN": supported})
+        result = invoke(supported, *command.split())
         assert result.exit_code == 0, (command, result.output, result.exception)
 
 

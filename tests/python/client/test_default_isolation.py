@@ -1,7 +1,6 @@
 """Queue calls run at READ COMMITTED where the database has a stricter default."""
 
 import asyncio
-import subprocess
 import sys
 from datetime import timedelta
 
@@ -14,6 +13,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, QueueNotFound, Schedule, W
 from pgq_sql.client._sync import isolation
 from pgq_sql.client._views import view_rows
 from pgq_sql.testing import drain
+from support.install_methods import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import wait_until
 from support.workers import Record, running
@@ -104,8 +104,8 @@ def test_job_transaction_keeps_the_default(dsn, level):
 def test_callers_connection_keeps_its_level(dsn, connect, write_levels):
     with Client(dsn) as client:
         for autocommit in (True, False):
-            with connect(dsn, autocommit=autocommit) as mine:
-                client.enqueue("q", conn=mine)
+            with connect(dsn, autocommit=autocommit) as app_conn:
+                client.enqueue("q", conn=app_conn)
     assert write_levels() == {"serializable"}
 
 
@@ -149,8 +149,7 @@ def test_async_client_pool_and_worker(dsn):
 
 
 def test_cli(dsn, write_levels):
-    command = [sys.executable, "-m", "pgq_sql", "enqueue", "q", "--many", "-", "--dsn", dsn]
-    subprocess.run(command, input=b"1\n2\n", check=True)
+    pgq(dsn, "enqueue", "q", "--many", "-", text="1\n2\n")
     assert write_levels() == {"read committed"}
 
 

@@ -3,8 +3,6 @@
 import asyncio
 import json
 import secrets
-import subprocess
-import sys
 from contextlib import closing
 from datetime import timedelta
 
@@ -17,6 +15,7 @@ from psycopg_pool import ConnectionPool
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
 from pgq_sql._db._charsets import can_store, decode
 from pgq_sql.testing import drain
+from support.cli import pgq_json
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import install
 from support.workers import Record
@@ -90,10 +89,10 @@ def test_handler_text(client, queue, text, stored_emoji, encoding, run):
     ids = [client.enqueue(queue, payload).job_id for payload in ("fail", "emoji", text)]
     report = run(client, {queue: handle})
     assert (report.acked, report.dead) == (2, 1)
-    failed, emoji, native = map(client.get_job, ids)
+    failed, emoji, supported = map(client.get_job, ids)
     assert failed.last_error == text + stored_emoji
     assert emoji.result == ("😀" if encoding in UNICODE else None)
-    assert native.result == text
+    assert supported.result == text
 
 
 @pytest.mark.parametrize("driver", [psycopg, psycopg2])
@@ -102,29 +101,29 @@ def test_callers_connection(client, dsn, queue, encoding, stored_emoji, driver, 
     text = NATIVE[encoding]
     if client_encoding == "LATIN1":
         client_encoding = {"WIN1252": "WIN1252", "EUC_JP": "SJIS"}.get(encoding, "LATIN1")
-    with closing(driver.connect(dsn, client_encoding=client_encoding)) as mine:
-        client.enqueue_many(queue, [text, text], conn=mine)
-        job, second = client.claim(queue, "😀", 2, conn=mine)
+    with closing(driver.connect(dsn, client_encoding=client_encoding)) as app_conn:
+        client.enqueue_many(queue, [text, text], conn=app_conn)
+        job, second = client.claim(queue, "😀", 2, conn=app_conn)
         assert job.payload == second.payload == text
-        client.heartbeat(job.job_id, job.token, progress=["\\😀"], conn=mine)
-        assert client.get_job(job.job_id, conn=mine).progress == ["\\" + stored_emoji]
-        client.retry_many([job.job_id], [job.token], [text + "😀"], conn=mine)
-        assert client.enqueue(queue, dedup_key=text, group_key=text, conn=mine).job_id
-        cursor = mine.cursor()
+        client.heartbeat(job.job_id, job.token, progress=["\\😀"], conn=app_conn)
+        assert client.get_job(job.job_id, conn=app_conn).progress == ["\\" + stored_emoji]
+        client.retry_many([job.job_id], [job.token], [text + "😀"], conn=app_conn)
+        assert client.enqueue(queue, dedup_key=text, group_key=text, conn=app_conn).job_id
+        cursor = app_conn.cursor()
         cursor.execute("select pg_client_encoding() = %s", [client_encoding])
         assert cursor.fetchone() == (True,)
-        mine.commit()
+        app_conn.commit()
     assert client.get_job(job.job_id).last_error == text + stored_emoji
 
 
 def test_async(dsn, queue, text):
     async def main():
-        mine = await asyncpg.connect(dsn)
+        app_conn = await asyncpg.connect(dsn)
         async with AsyncClient(dsn) as client:
-            for conn in (None, mine):
+            for conn in (None, app_conn):
                 await client.enqueue(queue, text, conn=conn)
                 assert (await client.claim(queue, "😀", conn=conn))[0].payload == text
-        await mine.close()
+        await app_conn.close()
 
     asyncio.run(main())
 
@@ -182,11 +181,16 @@ def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encodin
 
 def test_cli(client, dsn, queue, text):
     client.schedule(text, queue, cron="@yearly", payload=text)
-    command = [sys.executable, "-m", "pgq_sql", "schedules", "--json", "--dsn", dsn]
-    assert text in str(json.loads(subprocess.check_output(command)))
+    assert text in str(pgq_json(dsn, "schedules"))
 
 
-@pytest.mark.parametrize("charset", ["EUC_JP", "EUC_KR", "EUC_CN", "WIN1252"])
+@pytest.mark.parametrize(
+    "charset",
+    [
+        "EUC_JP",
+        *(pytest.param(name, marks=pytest.mark.slow) for name in ("EUC_KR", "EUC_CN", "WIN1252")),
+    ],
+)
 def test_mapping_matches_the_server(conn, charset):
     conn.execute("""
         create function pg_temp.encoded(c text, charset name) returns bytea language plpgsql as $$

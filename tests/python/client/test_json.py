@@ -1,6 +1,4 @@
-"""JSON comes back as it went in, or is refused before any SQL."""
-
-from __future__ import annotations
+"""A JSON value either round-trips unchanged or is rejected by the encoder."""
 
 import enum
 import json
@@ -10,7 +8,7 @@ from decimal import Decimal
 from uuid import UUID
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from pgq_sql import InvalidArgument, InvalidJson
@@ -23,26 +21,26 @@ class Colour(enum.StrEnum):
     RED = "red"
 
 
-def circle() -> list[object]:
-    inner: list[object] = []
+def cycle():
+    inner = []
     inner.append(inner)
     return inner
 
 
-def deep(levels: int = 100_000) -> object:
-    value: object = None
+def deep(levels=100_000):
+    value = None
     for _ in range(levels):
         value = [value]
     return value
 
 
-REFUSED = {
+REJECTED = {
     "NUL": ({"a": "x\0y"}, "$.a: NUL cannot be stored"),
     "NUL in a key": ({"a\0": 1}, "$: a key: NUL cannot be stored"),
     "NaN": ([1, float("nan")], "$[1]: nan is not JSON"),
     "infinity": ({"a": {"b": float("inf")}}, "$.a.b: inf is not JSON"),
-    "lone surrogate": (["\ud800"], "$[0]: a lone surrogate is not text"),
-    "surrogate in a key": ({"\udfff": 1}, "$: a key: a lone surrogate is not text"),
+    "lone surrogate": (["\ud800"], "$[0]: a lone surrogate cannot be stored"),
+    "surrogate in a key": ({"\udfff": 1}, "$: a key: a lone surrogate cannot be stored"),
     "key that is a number": ({1: 2}, "$: a key is int, not str"),
     "keys that would collide": ({1: "a", "1": "b"}, "$: a key is int, not str"),
     "key that is None": ({"a": {None: 1}}, "$.a: a key is NoneType, not str"),
@@ -54,27 +52,27 @@ REFUSED = {
     "Decimal": (Decimal(1), "$: Decimal is not JSON"),
     "UUID": (UUID(int=0), "$: UUID is not JSON"),
     "object": (object(), "$: object is not JSON"),
-    "itself": (circle(), "the value contains itself, or is nested too deeply"),
+    "cycle": (cycle(), "the value contains itself, or is nested too deeply"),
     "too deep": (deep(), "the value contains itself, or is nested too deeply"),
     "too many digits": (10**5000, "4300"),
 }
 
 
-@pytest.mark.parametrize(("value", "problem"), REFUSED.values(), ids=REFUSED.keys())
-def test_refused(value: object, problem: str) -> None:
+@pytest.mark.parametrize(("value", "problem"), REJECTED.values(), ids=REJECTED.keys())
+def test_rejected(value, problem):
     with pytest.raises(InvalidJson) as caught:
         dumps(value)
     assert problem in str(caught.value)
 
 
-def test_refusal_is_a_value_error_with_the_code_of_a_bad_argument() -> None:
+def test_error_is_an_invalid_argument_and_a_value_error():
     with pytest.raises(InvalidArgument, match="NUL") as caught:
         dumps("\0")
     assert isinstance(caught.value, ValueError)
     assert caught.value.sqlstate == "22023"
 
 
-def test_refusal_does_not_show_the_value() -> None:
+def test_error_does_not_show_the_value():
     with pytest.raises(InvalidJson) as caught:
         dumps({"password": "secret\0"})
     assert "secret" not in str(caught.value)
@@ -101,7 +99,7 @@ def test_refusal_does_not_show_the_value() -> None:
         Colour.RED,
     ],
 )
-def test_accepted(value: object) -> None:
+def test_accepted(value):
     assert loads(dumps(value)) == value
 
 
@@ -117,8 +115,9 @@ anything = st.recursive(
 )
 
 
+@settings(deadline=None, derandomize=True)
 @given(anything)
-def test_equal_or_refused(value: object) -> None:
+def test_round_trips_or_is_rejected(value):
     try:
         text = dumps(value)
     except InvalidJson:

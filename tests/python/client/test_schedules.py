@@ -1,26 +1,19 @@
 """Schedules from Python: the client's methods, and workers that declare them."""
 
-from __future__ import annotations
-
 import asyncio
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import pytest
 
 from harness.oracles.schedule_simulation import Almanac, plans
 from pgq_sql import (
     AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
-    Client,
     InvalidArgument,
     QueueNotFound,
     Schedule,
     Worker,
 )
-from support.servers import Connection
 from support.workers import PATIENCE, Record, running
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
@@ -28,24 +21,17 @@ OFTEN = Schedule("often", "q", every=SECOND, payload={"a": [1]}, headers={"trace
 NIGHTLY = Schedule("nightly", "q", cron="30 2 * * *", timezone="Europe/Berlin", overlap="skip")
 
 
-@pytest.fixture
-def client(database: str) -> Iterator[Client]:
-    with Client(database) as client:
-        client.create_queue("q")
-        yield client
-
-
-def rows(conn: Connection) -> list[tuple[Any, ...]]:
+def rows(conn):
     return conn.execute(
         "select name, paused, changed_at from pgq_sql.schedules order by 1"
     ).fetchall()
 
 
-def test_a_schedule_s_life(client: Client, conn: Connection) -> None:
-    def make() -> bool:
+def test_create_pause_resume_remove(client, conn):
+    def create():
         return client.schedule("s", "q", every=HOUR, misfire="all", misfire_window=2 * HOUR)
 
-    assert [make(), make()] == [True, False]
+    assert [create(), create()] == [True, False]
     assert client.schedule("s", "q", cron="@daily", retry_jitter=(1, 1)) is True
     assert [client.pause_schedule("s"), client.pause_schedule("s")] == [True, False]
     assert [client.resume_schedule("s"), client.resume_schedule("s")] == [True, False]
@@ -55,7 +41,7 @@ def test_a_schedule_s_life(client: Client, conn: Connection) -> None:
     assert [client.unschedule("s"), client.unschedule("s")] == [True, False]
 
 
-def test_next_runs(client: Client) -> None:
+def test_next_runs(client):
     after = datetime(2024, 3, 30, 12, tzinfo=UTC)
     assert client.next_runs("30 2 * * *", timezone="Europe/Berlin", n=2, after=after) == [
         datetime(2024, 3, 31, 1, tzinfo=UTC),
@@ -68,21 +54,21 @@ def test_next_runs(client: Client) -> None:
     assert client.next_runs("0 0 30 2 *") == []
 
 
-def test_wrong_ones(client: Client) -> None:
-    with pytest.raises(InvalidArgument) as refused:
+def test_invalid_schedules(client):
+    with pytest.raises(InvalidArgument) as caught:
         client.schedule("s", "q", cron="0 25 * * *")
-    assert refused.value.detail == 'hour "25"'
-    assert refused.value.hint is not None
+    assert caught.value.detail == 'hour "25"'
+    assert caught.value.hint is not None
     with pytest.raises(InvalidArgument, match="no such time zone"):
         client.next_runs("@daily", timezone="Berlin")
     with pytest.raises(QueueNotFound):
         client.schedule("s", "nowhere", cron="@daily")
     with pytest.raises(TypeError, match="every must be timedelta"):
-        client.schedule("s", "q", every=60)  # type: ignore[arg-type]
+        client.schedule("s", "q", every=60)
 
 
 class TestWorkers:
-    def test_it_runs_what_it_declares(self, client: Client) -> None:
+    def test_worker_runs_its_schedules(self, client):
         record = Record()
         with running(Worker(client, {"q": record}, schedules=[OFTEN, NIGHTLY])):
             record.wait(3)
@@ -95,7 +81,7 @@ class TestWorkers:
         assert ticks == sorted(ticks)
         assert (second.run_at, third.run_at) >= (ticks[1], ticks[2])
 
-    def test_starting_again_changes_nothing(self, client: Client, conn: Connection) -> None:
+    def test_restart_changes_nothing(self, client, conn):
         client.schedule("another's", "q", cron="@yearly")
         Worker(client, {"q": Record()}, schedules=[NIGHTLY, OFTEN]).run(until_idle=True)
         client.pause_schedule("nightly")
@@ -104,8 +90,8 @@ class TestWorkers:
         Worker(client, {"q": Record()}, schedules=iter([OFTEN, NIGHTLY])).run(until_idle=True)
         assert rows(conn) == before
 
-    def test_a_mistake_ends_it_at_once(self, client: Client, conn: Connection) -> None:
-        """Before it has taken a job, and all or none: a deployment that fails changes nothing."""
+    def test_invalid_schedule_stops_the_worker_at_startup(self, client, conn):
+        """The worker claims no job and applies no schedule, not even the valid one."""
         client.enqueue("q")
         record = Record()
         worker = Worker(client, {"q": record}, schedules=[OFTEN, Schedule("wrong", "q", cron="x")])
@@ -114,28 +100,28 @@ class TestWorkers:
         assert record.jobs == []
         assert rows(conn) == []
         with pytest.raises(TypeError, match="schedules must be of Schedule, not str"):
-            Worker(client, {"q": record}, schedules=["often"])  # type: ignore[list-item]
+            Worker(client, {"q": record}, schedules=["often"])
 
-    def test_async(self, database: str, conn: Connection) -> None:
+    def test_async(self, database, conn):
         conn.execute("select pgq_sql.create_queue('q')")
-        seen: list[Any] = []
+        seen = []
 
-        async def main() -> None:
-            async with AsyncClient(database) as own:
+        async def main():
+            async with AsyncClient(database) as client:
 
-                async def note(job: AsyncRunningJob) -> None:
+                async def handle(job):
                     seen.append(job.headers)
                     worker.stop()
 
-                worker = AsyncWorker(own, {"q": note}, schedules=[OFTEN])
+                worker = AsyncWorker(client, {"q": handle}, schedules=[OFTEN])
                 await asyncio.wait_for(worker.run(), PATIENCE)
 
         asyncio.run(main())
         assert seen[0]["schedule"] == "often"
 
 
-def test_days_with_restarts_and_a_clock_that_jumps(database: str) -> None:
-    """Berlin's clocks go forward meanwhile, Lord Howe's back. almanac_run.py plays a year."""
+def test_days_with_restarts_and_a_clock_that_jumps(database):
+    """The simulated days include the start of DST in Berlin and its end on Lord Howe Island."""
     begin = datetime(2027, 3, 27, tzinfo=UTC)
     ledger = Almanac(database, plans(12), begin, seed=4).play(days=10)
     assert ledger.faults == {"missing": [], "unexpected": [], "doubled": []}

@@ -1,10 +1,6 @@
 """Trees and dependencies from Python: the clients, and handlers that have children."""
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
-from typing import Any
 
 import psycopg
 import pytest
@@ -14,27 +10,21 @@ from sqlalchemy.orm import Session
 
 import pgq_sql
 from pgq_sql import (
-    AsyncClient,
-    AsyncRunningJob,
     AsyncWorker,
     Child,
     ChildCount,
     Client,
     Report,
-    RunningJob,
-    Tree,
     TreeJob,
     Worker,
 )
-from support.clients import run
-from support.servers import Connection
+from support.clients import live_jobs, run
 from support.sql import scalar
 
-JOBS = "select count(*) from pgq_sql.jobs"
 NOW = timedelta(0)
 
 
-PIPELINE: Tree = {
+PIPELINE = {
     "queue": "q",
     "payload": "total",
     "children": [{"payload": 1}, {"payload": 2}, {"payload": 3}],
@@ -42,20 +32,20 @@ PIPELINE: Tree = {
 
 
 @pytest.fixture
-def client(database: str) -> Iterator[Client]:
+def client(database):
     with Client(database) as client:
         client.create_queue("q", retry_delay=NOW, max_attempts=2)
         yield client
 
 
-def states(conn: Connection) -> list[tuple[object, ...]]:
+def states(conn):
     return conn.execute(
         "select payload, state, parent_id from pgq_sql.all_jobs order by job_id"
     ).fetchall()
 
 
 class TestClient:
-    def test_children_and_their_parent(self, client: Client) -> None:
+    def test_children_and_their_parent(self, client):
         parent = client.enqueue("q", "p").job_id
         first = client.enqueue("q", "a", parent_id=parent).job_id
         second, third = client.enqueue_many("q", ["b", "c"], parent_id=parent)
@@ -80,24 +70,24 @@ class TestClient:
         ("on_dead", "state"),
         [(None, None), ("cancel", None), ("run", "running"), ("hold", "suspended")],
     )
-    def test_dependencies(self, client: Client, on_dead: Any, state: str | None) -> None:
+    def test_dependencies(self, client, on_dead, state):
         client.enqueue_many("q", ["a", "b"])
         one, two = client.claim("q", "me", 2)
-        made = client.enqueue("q", "c", depends_on=[one.job_id, two.job_id], on_dead=on_dead)
+        enqueued = client.enqueue("q", "c", depends_on=[one.job_id, two.job_id], on_dead=on_dead)
         client.ack(one.job_id, one.token)
-        waiting = client.get_job(made.job_id)
+        waiting = client.get_job(enqueued.job_id)
         assert waiting is not None
         assert (waiting.state, waiting.waits_for) == ("waiting", two.job_id)
         client.dead_letter(two.job_id, two.token)
         assert [job.payload for job in client.claim("q", "me")] == (
             ["c"] if on_dead == "run" else []
         )
-        left = client.get_job(made.job_id)
+        left = client.get_job(enqueued.job_id)
         assert (left and left.state) == state
 
-    def test_enqueue_tree(self, client: Client, conn: Connection) -> None:
+    def test_enqueue_tree(self, client, conn):
         client.create_queue("r")
-        tree: Tree = {
+        tree = {
             "queue": "q",
             "payload": {"delay": None},
             "headers": {"trace": None},
@@ -131,17 +121,17 @@ class TestClient:
         assert last is not None
         assert (last.run_at, last.group_key, last.parent_id) == (later, "g", 1)
 
-    def test_cancel(self, client: Client, conn: Connection) -> None:
-        tree: Tree = {"queue": "q", "children": [{"children": [{}]}, {}]}
+    def test_cancel(self, client, conn):
+        tree = {"queue": "q", "children": [{"children": [{}]}, {}]}
         one, two, three, four = client.enqueue_tree(tree)
         assert client.cancel(two.job_id) == "has children"
         assert client.cancel(two.job_id, cascade=True) == "cancelled"
         assert client.cancel(three.job_id) == "gone"
         assert client.cancel_tree(four.job_id) == 2
         assert client.cancel_tree(one.job_id) == 0
-        assert scalar(conn, JOBS) == 0
+        assert live_jobs(conn) == 0
 
-    def test_pause(self, client: Client) -> None:
+    def test_pause(self, client):
         parent, *children = client.enqueue_tree({"queue": "q", "children": [{}, {}, {}]})
         (running,) = client.claim("q", "me")
         assert client.pause_children(parent.job_id) == 2
@@ -180,70 +170,63 @@ class TestClient:
             (pgq_sql.InvalidArgument, "22023", lambda c: c.child_results(None)),
         ],
     )
-    def test_refusals(
-        self,
-        client: Client,
-        conn: Connection,
-        error: type[pgq_sql.PgqError],
-        sqlstate: str,
-        call: Callable[[Any], object],
-    ) -> None:
+    def test_invalid_calls(self, client, conn, error, sqlstate, call):
         client.enqueue("q")
         with pytest.raises(error) as caught:
             call(client)
         assert (type(caught.value), caught.value.sqlstate) == (error, sqlstate)
-        assert scalar(conn, JOBS) == 1
+        assert live_jobs(conn) == 1
 
-    def test_a_refusal_names_the_job_of_the_tree(self, client: Client) -> None:
-        tree: Tree = {"queue": "q", "children": [{}, {"children": [{"queue": "no"}]}]}
+    def test_error_names_the_position_in_the_tree(self, client):
+        tree = {"queue": "q", "children": [{}, {"children": [{"queue": "no"}]}]}
         with pytest.raises(pgq_sql.QueueNotFound) as caught:
             client.enqueue_tree(tree)
         assert str(caught.value.detail).startswith("tree.children[2].children[1]: ")
 
 
 class TestTransactions:
-    """A tree is there when its transaction commits, or not at all."""
+    """A tree becomes visible atomically when its transaction commits."""
 
-    def test_psycopg(self, client: Client, conn: Connection, database: str) -> None:
-        with psycopg.connect(database) as mine:
-            parent = client.enqueue("q", "p", conn=mine).job_id
-            client.enqueue("q", "a", parent_id=parent, conn=mine)
-            assert scalar(conn, JOBS) == 0
-            mine.rollback()
-            assert scalar(conn, JOBS) == 0
-            made = client.enqueue_tree(PIPELINE, conn=mine)
-            assert client.child_counts([made[0].job_id], conn=mine)[0].total == 3
+    def test_psycopg(self, client, conn, database):
+        with psycopg.connect(database) as app_conn:
+            parent = client.enqueue("q", "p", conn=app_conn).job_id
+            client.enqueue("q", "a", parent_id=parent, conn=app_conn)
+            assert live_jobs(conn) == 0
+            app_conn.rollback()
+            assert live_jobs(conn) == 0
+            enqueued = client.enqueue_tree(PIPELINE, conn=app_conn)
+            assert client.child_counts([enqueued[0].job_id], conn=app_conn)[0].total == 3
         assert [row[1] for row in states(conn)] == ["waiting", "ready", "ready", "ready"]
 
-    def test_sqlalchemy(self, client: Client, conn: Connection, database: str) -> None:
+    def test_sqlalchemy(self, client, conn, database):
         engine = create_engine(database.replace("postgresql:", "postgresql+psycopg:", 1))
         with Session(engine) as session, session.begin():
             one = client.enqueue("q", "a", conn=session)
             client.enqueue("q", "b", depends_on=[one.job_id], on_dead="run", conn=session)
             client.enqueue_tree(PIPELINE, conn=session)
-            assert scalar(conn, JOBS) == 0
+            assert live_jobs(conn) == 0
         engine.dispose()
         assert [row[1] for row in states(conn)][:3] == ["ready", "waiting", "waiting"]
         report = Worker(client, {"q": lambda _: None}).run(until_idle=True)
         assert report == Report(claimed=6, acked=6)
 
-    def test_async(self, database: str, conn: Connection) -> None:
-        """Every method, in a transaction of SQLAlchemy's on asyncpg."""
+    def test_async(self, database, conn):
+        """Call every tree method in a SQLAlchemy transaction on asyncpg."""
 
-        async def act(client: AsyncClient) -> None:
+        async def scenario(client):
             engine = create_async_engine(database.replace("postgresql:", "postgresql+asyncpg:", 1))
-            async with AsyncSession(engine) as mine, mine.begin():
-                top, *children = await client.enqueue_tree(PIPELINE, conn=mine)
+            async with AsyncSession(engine) as app_conn, app_conn.begin():
+                top, *children = await client.enqueue_tree(PIPELINE, conn=app_conn)
                 parent = top.job_id
                 assert [child.parent_id for child in children] == [parent] * 3
-                await client.enqueue("q", 4, parent_id=parent, conn=mine)
-                await client.enqueue("q", "z", depends_on=[parent], on_dead="hold", conn=mine)
-                assert await client.pause_children(parent, conn=mine) == 4
+                await client.enqueue("q", 4, parent_id=parent, conn=app_conn)
+                await client.enqueue("q", "z", depends_on=[parent], on_dead="hold", conn=app_conn)
+                assert await client.pause_children(parent, conn=app_conn) == 4
                 counts = [ChildCount(parent, 4, 4, 4, 0)]
-                assert await client.child_counts([parent], conn=mine) == counts
-                assert await client.resume_children(parent, conn=mine) == 4
-                assert await client.cancel(parent, conn=mine) == "has children"
-                assert scalar(conn, JOBS) == 0
+                assert await client.child_counts([parent], conn=app_conn) == counts
+                assert await client.resume_children(parent, conn=app_conn) == 4
+                assert await client.cancel(parent, conn=app_conn) == "has children"
+                assert live_jobs(conn) == 0
             await engine.dispose()
             (first,) = await client.claim("q", "me")
             await client.ack(first.job_id, first.token, [1])
@@ -253,15 +236,15 @@ class TestTransactions:
             assert await client.cancel_tree(parent) == 0
             assert await client.claim("q", "me") == []
 
-        run(database, act)
+        run(database, scenario)
         assert states(conn) == [("z", "suspended", None)]
 
 
 class TestWorker:
-    def test_a_parent_sums_up_what_its_children_answered(self, client: Client) -> None:
+    def test_parent_reads_the_results_of_its_children(self, client):
         totals = []
 
-        def handle(job: RunningJob) -> int | None:
+        def handle(job):
             if job.children is None:
                 return 10 * int(job.payload)
             totals.append(sum(child.result for child in job.child_results()))
@@ -272,22 +255,22 @@ class TestWorker:
         assert report == Report(claimed=4, acked=4)
         assert totals == [60]
 
-    def test_a_handler_makes_the_children(self, client: Client, conn: Connection) -> None:
-        """They come with the ack, or not: after a failure none of them is there twice."""
+    def test_handler_enqueues_children(self, client, conn):
+        """The children commit with the ack, so a failed attempt leaves no duplicates."""
         attempts = []
 
-        def handle(job: RunningJob) -> object:
+        def handle(job):
             if isinstance(job.payload, int):
                 return job.payload
             attempts.append((job.attempt, job.children))
-            with job.transaction() as mine:
+            with job.transaction() as app_conn:
                 if job.children is None:
-                    client.enqueue_many("q", [1, 2, 3], parent_id=job.job_id, conn=mine)
+                    client.enqueue_many("q", [1, 2, 3], parent_id=job.job_id, conn=app_conn)
                     if job.attempt == 1:
                         raise ValueError("boom")
                 else:
                     total = sum(child.result for child in job.child_results())
-                    mine.execute("insert into totals select %s", [total])
+                    app_conn.execute("insert into totals select %s", [total])
             return None
 
         conn.execute("create table totals (n integer)")
@@ -298,10 +281,10 @@ class TestWorker:
         assert scalar(conn, "select array_agg(n) from totals") == [6]
         assert scalar(conn, "select count(*) from pgq_sql.link") == 0
 
-    def test_async_handlers(self, database: str) -> None:
+    def test_async_handlers(self, database):
         totals = []
 
-        async def handle(job: AsyncRunningJob) -> object:
+        async def handle(job):
             if isinstance(job.payload, int):
                 return job.payload
             totals.append([child.result for child in await job.child_results()])
@@ -309,27 +292,26 @@ class TestWorker:
                 totals.append([child.result for child in await job.child_results()])
             return None
 
-        async def act(client: AsyncClient) -> None:
+        async def scenario(client):
             await client.enqueue_tree(PIPELINE)
             report = await AsyncWorker(client, {"q": handle}).run(until_idle=True)
             assert report == Report(claimed=4, acked=4)
 
-        run(database, act)
+        run(database, scenario)
         assert totals == [[1, 2, 3]] * 2
 
-    def test_a_child_that_dies(self, client: Client) -> None:
-        """Its parent runs all the same, and is told."""
-        ends: list[object] = []
+    def test_parent_runs_after_a_child_is_dead_lettered(self, client):
+        outcomes = []
 
-        def handle(job: RunningJob) -> int | None:
+        def handle(job):
             if isinstance(job.payload, int):
                 if job.payload == 2:
                     raise pgq_sql.DeadLetter("too large")
                 return job.payload
-            ends.extend((child.outcome, child.error) for child in job.child_results())
+            outcomes.extend((child.outcome, child.error) for child in job.child_results())
             return None
 
         client.enqueue_tree(PIPELINE)
         report = Worker(client, {"q": handle}).run(until_idle=True)
         assert report == Report(claimed=4, acked=3, dead=1)
-        assert ends == [("acked", None), ("dead", "too large"), ("acked", None)]
+        assert outcomes == [("acked", None), ("dead", "too large"), ("acked", None)]

@@ -1,4 +1,4 @@
-"""What calls answer."""
+"""The argument and result types of the clients' methods."""
 
 # pyright: reportUnnecessaryTypeIgnoreComment=true, reportUnnecessaryComparison=true
 
@@ -30,10 +30,12 @@ from pgq_sql import (
 
 
 def produce(client: Client, when: datetime, span: timedelta) -> None:
-    made = client.enqueue("q", {"to": "ada"}, priority=3, delay=span, run_at=when, dedup_key="k")
-    assert_type(made, Enqueued)
-    assert_type(made.job_id, int)
-    assert_type(made.outcome, Literal["inserted", "existing", "replaced"])
+    enqueued = client.enqueue(
+        "q", {"to": "ada"}, priority=3, delay=span, run_at=when, dedup_key="k"
+    )
+    assert_type(enqueued, Enqueued)
+    assert_type(enqueued.job_id, int)
+    assert_type(enqueued.outcome, Literal["inserted", "existing", "replaced"])
     headers: Mapping[str, object] = {"a": 1}
     client.enqueue("q", headers=headers, retry_backoff="linear", retry_jitter=(0.5, 1))
     client.enqueue("q", None, dedup_mode="replace", expires_in=span, options={})
@@ -53,7 +55,7 @@ def produce(client: Client, when: datetime, span: timedelta) -> None:
     client.enqueue(7)  # type: ignore[arg-type]
     client.enqueue_many("q")  # type: ignore[call-arg]
     client.enqueue_many("q", [1], delays=span)  # type: ignore[arg-type]
-    if made.outcome == "insterted":  # type: ignore[comparison-overlap]
+    if enqueued.outcome == "insterted":  # type: ignore[comparison-overlap]
         pass
 
 
@@ -130,12 +132,12 @@ def schedule(client: Client, span: timedelta, when: datetime) -> None:
     Schedule("s", cron="@daily")  # type: ignore[call-arg]
 
 
-def look(client: Client) -> None:
-    found = client.get_job(1)
-    assert_type(found, JobState | None)
-    print(found.state)  # type: ignore[union-attr]
-    assert found is not None
-    if found.state == "finished":  # type: ignore[comparison-overlap]
+def inspect(client: Client) -> None:
+    job = client.get_job(1)
+    assert_type(job, JobState | None)
+    print(job.state)  # type: ignore[union-attr]
+    assert job is not None
+    if job.state == "finished":  # type: ignore[comparison-overlap]
         pass
     assert_type(
         client.list_jobs(queue="q", state="dead", payload_has={"to": "ada"}), list[JobState]
@@ -154,7 +156,7 @@ def look(client: Client) -> None:
 
 
 async def awaited(client: AsyncClient, span: timedelta) -> None:
-    """The same answers, once they are awaited."""
+    """The async client returns the same types when awaited."""
     assert_type(await client.enqueue("q", 1, delay=span), Enqueued)
     assert_type(await client.enqueue_many("q", [1]), list[Outcome])
     assert_type(await client.claim("q", "me"), list[Job])

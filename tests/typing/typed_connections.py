@@ -1,4 +1,4 @@
-"""Whose transactions `conn=` joins."""
+"""The connection and pool types that each client accepts."""
 
 # pyright: reportUnnecessaryTypeIgnoreComment=true
 
@@ -9,6 +9,7 @@ from typing import Any
 import asyncpg
 import psycopg
 import psycopg2
+from asyncpg.pool import PoolConnectionProxy
 from psycopg.rows import DictRow
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
 from sqlalchemy import Connection, Engine
@@ -18,7 +19,7 @@ from sqlalchemy.orm import Session, scoped_session
 from pgq_sql import AsyncClient, Client
 
 
-def sync(
+def sync_accepts(
     client: Client,
     plain: psycopg.Connection,
     rows: psycopg.Connection[DictRow],
@@ -38,7 +39,7 @@ def sync(
     client.require_lease(1, 1, conn=session)
 
 
-def sync_refuses(
+def sync_rejects(
     client: Client,
     plain: psycopg.AsyncConnection,
     cursor: psycopg.AsyncCursor[Any],
@@ -46,7 +47,9 @@ def sync_refuses(
     session: AsyncSession,
     scoped: async_scoped_session[AsyncSession],
     engine: Engine,
+    other: asyncpg.Connection,
 ) -> None:
+    client.enqueue("q", conn=other)  # type: ignore[arg-type]
     client.enqueue("q", conn=plain)  # type: ignore[arg-type]
     client.enqueue("q", conn=cursor)  # type: ignore[arg-type]
     client.enqueue("q", conn=core)  # type: ignore[arg-type]
@@ -57,7 +60,7 @@ def sync_refuses(
     client.require_lease(1, 1, conn=None)  # type: ignore[arg-type]
 
 
-async def waits(
+async def async_accepts(
     client: AsyncClient,
     plain: psycopg.AsyncConnection,
     rows: psycopg.AsyncConnection[DictRow],
@@ -65,7 +68,9 @@ async def waits(
     core: AsyncConnection,
     session: AsyncSession,
     scoped: async_scoped_session[AsyncSession],
+    pooled: PoolConnectionProxy,
 ) -> None:
+    await client.enqueue("q", conn=pooled)
     await client.enqueue("q", conn=plain)
     await client.enqueue("q", conn=rows)
     await client.enqueue("q", conn=cursor)
@@ -75,21 +80,27 @@ async def waits(
     await client.enqueue("q", conn=await asyncpg.connect(""))
 
 
-async def waits_refuses(
+async def async_rejects(
     client: AsyncClient,
     plain: psycopg.Connection,
     cursor: psycopg.Cursor[Any],
     core: Connection,
     session: Session,
+    scoped: scoped_session[Session],
+    other: psycopg2.extensions.connection,
+    pool: asyncpg.Pool,
 ) -> None:
+    await client.enqueue("q", conn=scoped)  # type: ignore[arg-type]
+    await client.enqueue("q", conn=other)  # type: ignore[arg-type]
+    await client.enqueue("q", conn=pool)  # type: ignore[arg-type]
     await client.enqueue("q", conn=plain)  # type: ignore[arg-type]
     await client.enqueue("q", conn=cursor)  # type: ignore[arg-type]
     await client.enqueue("q", conn=core)  # type: ignore[arg-type]
     await client.enqueue("q", conn=session)  # type: ignore[arg-type]
 
 
-def pools(pool: ConnectionPool[Any], waits: AsyncConnectionPool[Any]) -> None:
+def pools(pool: ConnectionPool[Any], async_pool: AsyncConnectionPool[Any]) -> None:
     Client(pool)
-    AsyncClient(waits)
-    Client(waits)  # type: ignore[arg-type]
+    AsyncClient(async_pool)
+    Client(async_pool)  # type: ignore[arg-type]
     AsyncClient(pool)  # type: ignore[arg-type]
