@@ -7,17 +7,16 @@ import pytest
 
 from pgq_sql import Client, Finding
 from pgq_sql.cli import _doctor
-from support.cli import UNREACHABLE, invoke
+from support.cli import UNREACHABLE, pgq
 from support.fixtures import dbname_of
-from support.install_methods import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
 
 
 def doctor(database, code=0):
     """Run the command and return its findings."""
-    result = invoke(database, "doctor", "--json")
-    assert (result.exit_code, result.stderr) == (code, "")
-    found = json.loads(result.stdout)
+    result = pgq(database, "doctor", "--json", fails=code != 0)
+    assert (result.code, result.err) == (code, "")
+    found = json.loads(result.out)
     assert all(set(item) == {"severity", "finding", "subject", "detail", "hint"} for item in found)
     return found
 
@@ -44,8 +43,8 @@ def test_warning_exits_with_0(monkeypatch, database):
     monkeypatch.setattr(
         Client, "doctor", lambda _: [Finding("warning", "backlog", "mails", "9 ready", "hire")]
     )
-    result = invoke(database, "doctor")
-    assert (result.exit_code, "backlog" in result.output) == (0, True)
+    result = pgq(database, "doctor")
+    assert (result.code, "backlog" in result.out) == (0, True)
 
 
 def test_missing_or_incompatible_schema(empty_database, database, conn):

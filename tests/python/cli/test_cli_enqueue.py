@@ -8,12 +8,7 @@ import pytest
 
 from pgq_sql import Client
 from pgq_sql.cli import _enqueue
-from support.cli import assert_usage_error, invoke, pgq_json
-from support.install_methods import pgq
-
-
-def with_stdin(dsn, text, *arguments, fails=False):
-    return pgq(dsn, *arguments, text=text, fails=fails)
+from support.cli import assert_usage_error, pgq, pgq_json
 
 
 class TestEnqueue:
@@ -79,21 +74,21 @@ class TestEnqueue:
         }
 
     def test_from_stdin(self, database, client):
-        assert with_stdin(database, '\ufeff {"to":\n"ada"}\n', "enqueue", "q", "-").out
+        assert pgq(database, "enqueue", "q", "-", text='\ufeff {"to":\n"ada"}\n').out
         assert client.list_jobs()[0].payload == {"to": "ada"}
 
     @pytest.mark.usefixtures("client")
     def test_numbers_keep_their_digits(self, database, conn):
         number = "123456789012345678901234567890.12345678901234567890"
         pgq(database, "enqueue", "q", number)
-        with_stdin(database, f"{number}\n{'9' * 5000}\n", "enqueue", "q", "--many", "-")
+        pgq(database, "enqueue", "q", "--many", "-", text=f"{number}\n{'9' * 5000}\n")
         rows = conn.execute("select payload::text from pgq_sql.jobs order by job_id").fetchall()
         assert rows == [(number,), (number,), ("9" * 5000,)]
 
     def test_many(self, database, client):
         count = 2 * _enqueue.BATCH + 5
         text = "".join(f"{number}\n\n" for number in range(count))
-        result = with_stdin(database, text, "enqueue", "q", "--many", "-", "--priority", "4").out
+        result = pgq(database, "enqueue", "q", "--many", "-", "--priority", "4", text=text).out
         assert result == f"{count} jobs: 1 to {count}\n"
         jobs = client.list_jobs(n=count + 1)
         assert [job.payload for job in jobs] == list(range(count))
@@ -110,16 +105,16 @@ class TestEnqueue:
         assert [job.payload for job in jobs] == ["a\u2028b", 2]
         assert all(job.headers == {"a": 1} for job in jobs)
         assert all(job.run_at - job.enqueued_at == timedelta(hours=1) for job in jobs)
-        assert with_stdin(database, "\n", "enqueue", "q", "--many", "-").out == "0 jobs\n"
-        assert with_stdin(database, "1", "enqueue", "q", "--many", "-").out == "1 job: 3\n"
+        assert pgq(database, "enqueue", "q", "--many", "-", text="\n").out == "0 jobs\n"
+        assert pgq(database, "enqueue", "q", "--many", "-", text="1").out == "1 job: 3\n"
 
     def test_many_is_atomic(self, database, client):
-        result = with_stdin(database, "1\n2\n{\n", "enqueue", "q", "--many", "-", fails=True)
+        result = pgq(database, "enqueue", "q", "--many", "-", fails=True, text="1\n2\n{\n")
         assert result.code == 2
         assert "line 3" in result.err
         client.alter_queue("q", max_payload=100)
         text = "1\n" * _enqueue.BATCH + f'"{"x" * 200}"\n'
-        result = with_stdin(database, text, "enqueue", "q", "--many", "-", fails=True)
+        result = pgq(database, "enqueue", "q", "--many", "-", fails=True, text=text)
         assert (result.code, result.out) == (1, "")
         assert result.err.count("\n") == 1
         assert client.list_jobs() == []
@@ -129,8 +124,8 @@ class TestEnqueue:
         pgq(database, "enqueue", "q", '{"id": 1.50}', "--dedup-field", "id")
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n\n{"id": "a b"}\n{"id": 7, "n": 1}\n{"id": 1.50}\n')
-        result = invoke(database, "enqueue", "q", "--many", str(file), "--dedup-field", "id")
-        assert result.stdout == "4 jobs: 1 to 3, 2 existing\n"
+        result = pgq(database, "enqueue", "q", "--many", str(file), "--dedup-field", "id")
+        assert result.out == "4 jobs: 1 to 3, 2 existing\n"
         assert [job.dedup_key for job in client.list_jobs()] == ["1.50", "7", "a b"]
 
     def test_groups(self, monkeypatch, database, client, tmp_path):
@@ -138,15 +133,15 @@ class TestEnqueue:
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n{"id": "a"}\n{"id": 7}\n')
         for option in ("--group-field id", "--group-key g"):
-            result = invoke(database, "enqueue", "q", "--many", str(file), *option.split())
-            assert result.exit_code == 0
+            result = pgq(database, "enqueue", "q", "--many", str(file), *option.split())
+            assert result.code == 0
         groups = [job.group_key for job in client.list_jobs()]
         assert groups == ["7", "a", "7", "g", "g", "g"]
 
     @pytest.mark.parametrize("line", ["1", "[]", "{}", '{"id": null}', '{"id": true}'])
     def test_no_such_field(self, line, database, client):
         arguments = ("enqueue", "q", "--many", "-", "--dedup-field", "id")
-        result = with_stdin(database, f'{{"id": 1}}\n{line}', *arguments, fails=True)
+        result = pgq(database, *arguments, fails=True, text=f'{{"id": 1}}\n{line}')
         assert result.code == 2
         assert "payload 2 has no string or number field" in result.err
         assert client.list_jobs() == []

@@ -15,8 +15,9 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql import Client
 from pgq_sql.cli import _output, _stats
 from pgq_sql.models import QueueState
-from support.cli import UNREACHABLE, invoke, pgq_json
-from support.install_methods import NEWEST, pgq
+from support import install_methods
+from support.cli import UNREACHABLE, pgq, pgq_json
+from support.install_methods import NEWEST
 from support.servers import wait_until
 from support.terminal import on_a_terminal, read_until
 from support.workers import PATIENCE
@@ -181,8 +182,8 @@ def test_observer_can_run_read_only_commands(database, client, role, connect):
         assert result.endswith(f"grant_access('{name}', '{capability}')\n")
     client.grant_access(name, "observer")
     for command in READ_ONLY_COMMANDS:
-        assert invoke(dsn, *command.split()).exit_code == 0
-        json.loads(invoke(dsn, *command.split(), "--json").stdout)
+        pgq(dsn, *command.split())
+        pgq_json(dsn, *command.split())
 
 
 @pytest.mark.parametrize(
@@ -205,7 +206,7 @@ def test_usage_error(arguments, database):
     result = pgq(database, *arguments, fails=True)
     assert (result.code, result.out) == (2, "")
     assert result.err.startswith("pgq: ")
-    assert result.err.endswith(f"See python -m pgq_sql.cli {arguments[0]} --help.\n")
+    assert result.err.endswith(f"See pgq {arguments[0]} --help.\n")
     assert result.err.count("\n") == 1
 
 
@@ -256,8 +257,8 @@ def test_control_characters_are_removed(database, client):
 def test_stdout_that_is_not_utf8(database, client):
     client.enqueue("mails", "\N{SNOWMAN}")
     narrow = {"PYTHONIOENCODING": "latin-1", "PYTHONUTF8": "0"}
-    assert "\\u2603" in pgq(database, "jobs", env=narrow).out
-    result = pgq(database, "jobs", "--json", env=narrow).out
+    assert "\\u2603" in install_methods.pgq(database, "jobs", env=narrow).out
+    result = install_methods.pgq(database, "jobs", "--json", env=narrow).out
     assert json.loads(result)[0]["payload"] == "\N{SNOWMAN}"
 
 

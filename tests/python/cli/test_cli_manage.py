@@ -8,8 +8,7 @@ import pytest
 
 from pgq_sql import Client, InvalidState
 from pgq_sql.cli import _dead
-from support.cli import assert_usage_error, invoke, pgq_json
-from support.install_methods import pgq
+from support.cli import assert_usage_error, pgq, pgq_json
 from support.terminal import on_a_terminal, read_until
 from support.workers import PATIENCE
 
@@ -113,9 +112,9 @@ def test_redrive(database, client):
 
 def test_blocked_groups(database, client):
     def run(command, code=0):
-        result = invoke(database, *command.split())
-        assert result.exit_code == code, result.output
-        return result.output
+        result = pgq(database, *command.split(), fails=code != 0)
+        assert result.code == code
+        return result.out + result.err
 
     assert run("blocked") == "no group is blocked\n"
     client.alter_queue("mails", dead_group="block")
@@ -161,9 +160,9 @@ def test_redrive_in_batches(batch, monkeypatch, database, client):
     ids = dead_jobs(client, 1, 2, 3, 4, 5)
 
     def run(*arguments):
-        result = invoke(database, "redrive", "-q", "mails", "--json", *arguments)
-        assert (result.exit_code, result.stderr) == (0, "")
-        return [(item["ordinal"], item["job_id"]) for item in json.loads(result.stdout)]
+        result = pgq(database, "redrive", "-q", "mails", "--json", *arguments)
+        assert (result.code, result.err) == (0, "")
+        return [(item["ordinal"], item["job_id"]) for item in json.loads(result.out)]
 
     assert run("-n", "0") == []
     assert run("--dry-run") == list(enumerate(ids, 1))
@@ -184,8 +183,8 @@ def test_failed_batch_rolls_back_earlier_batches(monkeypatch, database, client):
         return redrive(self, **arguments)
 
     monkeypatch.setattr(Client, "redrive", fail_late)
-    result = invoke(database, "redrive", "-q", "mails")
-    assert isinstance(result.exception, InvalidState)
+    result = pgq(database, "redrive", "-q", "mails", fails=True)
+    assert "too late" in result.err
     assert calls == [2, 2, 1]
     assert {job.state for job in client.list_jobs()} == {"dead"}
 
@@ -210,8 +209,8 @@ def test_redrive_letters(monkeypatch, database, client):
     assert (first["ordinal"], first["letter_id"]) == (1, letters[0])
     assert [job.payload for job in client.list_jobs(queue="mails")] == ["a"]
     monkeypatch.setattr(_dead, "BATCH", 1)
-    result = invoke(database, "redrive", "--letters", "idle")
-    rows = [line.split() for line in result.stdout.splitlines()]
+    result = pgq(database, "redrive", "--letters", "idle")
+    rows = [line.split() for line in result.out.splitlines()]
     assert rows[0] == ["letter", "queue", "new", "id"]
     assert [row[:2] for row in rows[1:]] == [[str(letter), "mails"] for letter in letters[1:]]
     new = {str(job.job_id) for job in client.list_jobs(queue="mails")}

@@ -10,8 +10,7 @@ import typer
 from rich.console import Console
 
 from pgq_sql.cli import _base, _output, _parsing, _tables
-from support.cli import UNREACHABLE
-from support.install_methods import pgq
+from support.cli import UNREACHABLE, pgq
 
 
 def test_a_narrow_terminal_keeps_the_numbers():

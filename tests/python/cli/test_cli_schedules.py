@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.cli import assert_usage_error, pgq_json
-from support.install_methods import pgq
+from support import install_methods
+from support.cli import assert_usage_error, pgq, pgq_json
 
 ADD = ("schedules", "add", "nightly", "q", '{"a": 1}', "--cron", "30 2 * * *")
 
@@ -115,9 +115,11 @@ def test_worker_applies_schedules(database, client, tmp_path):
         "SCHEDULES = [Schedule('often', 'q', every=timedelta(days=1))]\n"
     )
     command = ("worker", "jobs:HANDLERS", "--until-idle")
-    result = pgq(database, *command, "--schedules", "jobs:SCHEDULES", cwd=tmp_path)
+    result = install_methods.pgq(database, *command, "--schedules", "jobs:SCHEDULES", cwd=tmp_path)
     assert "schedule often: as declared from now on" in result.err
     assert "often" in pgq(database, "schedules").out
-    wrong = pgq(database, *command, "--schedules", "jobs:HANDLERS", cwd=tmp_path, fails=True)
+    wrong = install_methods.pgq(
+        database, *command, "--schedules", "jobs:HANDLERS", cwd=tmp_path, fails=True
+    )
     assert wrong.code == 2
     assert "jobs:HANDLERS: must be a list of Schedule" in wrong.err

@@ -8,7 +8,7 @@ import pytest
 
 from pgq_sql import Client
 from pgq_sql.cli import _topics
-from support.install_methods import pgq
+from support.cli import pgq
 
 
 def test_subscribe_publish_unsubscribe(database, client):

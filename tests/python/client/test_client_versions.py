@@ -11,8 +11,8 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, VersionMismatch, Worker
 from pgq_sql._schema import _install, _releases
 from pgq_sql._schema._versions import PACKAGE
 from pgq_sql.errors import _ADDED_IN
-from support.cli import invoke
-from support.install_methods import NEWEST, pgq
+from support.cli import pgq
+from support.install_methods import NEWEST
 
 NEXT = f"{int(NEWEST) + 1:04}"
 
@@ -72,8 +72,7 @@ def test_workers_finish_jobs(supported):
 
 def test_commands_succeed(supported):
     for command in ("create q", "enqueue q 1", "queues", "stats", "jobs", "dead", "doctor"):
-        result = invoke(supported, *command.split())
-        assert result.exit_code == 0, (command, result.output, result.exception)
+        pgq(supported, *command.split())
 
 
 def test_schema_that_needs_a_newer_package_is_rejected(database, conn):

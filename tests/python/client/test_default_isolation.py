@@ -13,7 +13,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, QueueNotFound, Schedule, W
 from pgq_sql.client._sync import isolation
 from pgq_sql.client._views import view_rows
 from pgq_sql.testing import drain
-from support.install_methods import pgq
+from support.cli import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import wait_until
 from support.workers import Record, running
