@@ -116,7 +116,7 @@ def test_worker_applies_schedules(database, client, tmp_path):
     )
     command = ("worker", "jobs:HANDLERS", "--until-idle")
     result = install_methods.pgq(database, *command, "--schedules", "jobs:SCHEDULES", cwd=tmp_path)
-    assert "schedule often: as declared from now on" in result.err
+    assert "schedule often: created or updated" in result.err
     assert "often" in pgq(database, "schedules").out
     wrong = install_methods.pgq(
         database, *command, "--schedules", "jobs:HANDLERS", cwd=tmp_path, fails=True

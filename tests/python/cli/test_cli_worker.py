@@ -206,7 +206,7 @@ def test_waits_for_an_unreachable_database(name, folder):
     dsn = f"postgresql://127.0.0.1:{port}/x"
     with started(dsn, folder, f"jobs:{name}") as process:
         assert process.stderr is not None
-        assert any("trying again until it answers" in line for line in process.stderr)
+        assert any("database unavailable, retrying" in line for line in process.stderr)
         process.terminate()
         out, _ = process.communicate(timeout=PATIENCE)
     assert process.returncode == 0

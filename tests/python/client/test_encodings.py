@@ -176,7 +176,7 @@ def test_undecodable_bytes_fail_only_their_job(client, dsn, queue, text, encodin
     assert run(client, {queue: seen}).acked == 2
     assert {(job.payload, job.group_key) for job in seen.jobs} == {(1, "\ufffd"), (text, None)}
     assert client.get_job(bad).payload == "\ufffd"
-    assert "payload cannot be read" in client.get_job(bad).last_error
+    assert "cannot decode the payload" in client.get_job(bad).last_error
 
 
 def test_cli(client, dsn, queue, text):

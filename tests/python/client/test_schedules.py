@@ -99,7 +99,7 @@ class TestWorkers:
             worker.run()
         assert record.jobs == []
         assert rows(conn) == []
-        with pytest.raises(TypeError, match="schedules must be of Schedule, not str"):
+        with pytest.raises(TypeError, match="schedules must contain Schedule objects, not str"):
             Worker(client, {"q": record}, schedules=["often"])
 
     def test_async(self, database, conn):
