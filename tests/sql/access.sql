@@ -1,4 +1,4 @@
--- grant_access, revoke_access: each capability may do what the matrix says, and nothing else.
+-- grant_access and revoke_access: each capability allows exactly what _capabilities lists.
 begin;
 set local search_path = pgq_sql, tap, public;
 create role "pgq test Producer";
@@ -32,16 +32,16 @@ from _capabilities() c,
     ('pgq_test_observer', 'observer'), ('pgq_test_admin', 'admin'),
     ('pgq_test_stranger', 'none')) r (role, capability);
 
--- Nobody reaches a table.
+-- No capability grants access to a table.
 select is_empty(
   format($$ select c.relname from pg_class c
     where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind in ('r', 'S')
       and (has_table_privilege(%L, c.oid, 'select, insert, update, delete, truncate')) $$, role),
-  role || ' reaches no table')
+  role || ' has no table privileges')
 from unnest(array['pgq test Producer', 'pgq_test_worker', 'pgq_test_observer', 'pgq_test_admin',
   'pgq_test_stranger']) role;
 
--- What it means.
+-- Calls made as each role.
 create table public.orders (id int);
 create function public.order_placed() returns trigger language plpgsql as $$
 begin
@@ -58,7 +58,7 @@ reset role;
 set local search_path = pgq_sql, tap, public;
 select is((select payload from jobs), '{"order": 7}', 'a producer''s trigger enqueues');
 
--- A query run as a role, from a session that may look at the result.
+-- Runs a query as a role and returns 'done' or the SQLSTATE.
 create function pg_temp.as_role(role name, query text) returns text language plpgsql as $$
 begin
   execute format('set local role %I', role);
@@ -68,7 +68,7 @@ begin
 exception when others then
   return sqlstate;
 end $$;
-select is(pg_temp.as_role(role, query), answer, format('%s: %s', role, query))
+select is(pg_temp.as_role(role, query), expected, format('%s: %s', role, query))
 from (values
   ('pgq test Producer', 'select pgq_sql.enqueue(''q'')', 'done'),
   ('pgq test Producer', 'select pgq_sql.claim(''q'', ''w'')', '42501'),
@@ -82,7 +82,7 @@ from (values
   ('pgq_test_admin', 'select pgq_sql.create_queue(''x'')', 'done'),
   ('pgq_test_admin', 'select pgq_sql.grant_access(''pgq_test_admin'', ''worker'')', '42501'),
   ('pgq_test_stranger', 'select pgq_sql.schema_version()', '42501')
-) v (role, query, answer);
+) v (role, query, expected);
 
 select throws_ok(
   $$ select grant_access('pgq_test_worker', 'god') $$, '22023', null, 'unknown capability');
@@ -92,10 +92,11 @@ select throws_ok(
 select revoke_access('pgq_test_worker', 'worker');
 select revoke_access('pgq_test_worker', 'worker');
 select is(pg_temp.as_role('pgq_test_worker', 'select pgq_sql.claim(''q'', ''w'')'), '42501',
-  'what is revoked is gone');
-select lives_ok('drop role pgq_test_worker', 'and the role can be dropped');
+  'a revoked capability no longer works');
+select lives_ok('drop role pgq_test_worker', 'a role without capabilities can be dropped');
 select ok(
-  has_function_privilege('pgq_test_admin', 'pgq_sql.sweep(int)', 'execute'), 'others keep theirs');
+  has_function_privilege('pgq_test_admin', 'pgq_sql.sweep(int)', 'execute'),
+  'other roles keep their privileges');
 
 select throws_ok(
   $$ select grant_access(pg_get_userbyid(nspowner), 'worker') from pg_namespace
@@ -108,11 +109,13 @@ grant select, delete on pgq_sql.job to pgq_test_stranger;
 select grant_access('pgq_test_admin', 'observer');
 select is(
   pg_temp.as_role('pgq_test_stranger', 'select pgq_sql.ack(1, 1)'), '42501',
-  'a grant that is not recorded is taken back');
+  'an unrecorded EXECUTE grant is revoked');
 select is(
-  has_table_privilege('pgq_test_stranger', 'pgq_sql.job', 'delete'), false, 'from tables too');
+  has_table_privilege('pgq_test_stranger', 'pgq_sql.job', 'delete'), false,
+  'an unrecorded DELETE grant is revoked');
 select is(
-  pg_temp.as_role('pgq_test_stranger', 'select * from pgq_sql.job'), 'done', 'but SELECT stays');
+  pg_temp.as_role('pgq_test_stranger', 'select * from pgq_sql.job'), 'done',
+  'a SELECT grant is kept');
 
 alter role pgq_test_observer rename to pgq_test_watcher;
 select grant_access('pgq_test_admin', 'producer');
@@ -125,28 +128,29 @@ create role pgq_test_watcher;
 select grant_access('pgq_test_admin', 'worker');
 select is(
   pg_temp.as_role('pgq_test_watcher', 'select * from pgq_sql.jobs'), '42501',
-  'and does not go to another of that name');
+  'a new role with the same name inherits nothing');
 
 -- With every function open to PUBLIC, admin functions check the caller themselves.
 create role pgq_test_member in role pgq_test_admin;
 grant execute on all functions in schema pgq_sql to public;
-select is(pg_temp.as_role(role, query), answer, format('open to PUBLIC, %s: %s', role, query))
+select is(pg_temp.as_role(role, query), expected, format('open to PUBLIC, %s: %s', role, query))
 from (values
   ('pgq_test_stranger', 'select pgq_sql.purge_queue(''q'')', '42501'),
   ('pgq test Producer', 'select pgq_sql.drop_queue(''q'', true)', '42501'),
   ('pgq_test_admin', 'select pgq_sql.grant_access(''pgq_test_stranger'', ''admin'')', '42501'),
   ('pgq_test_admin', 'select pgq_sql.purge_queue(''q'')', 'done'),
   ('pgq_test_member', 'select pgq_sql.purge_queue(''q'')', 'done')
-) v (role, query, answer);
+) v (role, query, expected);
 select is_empty(
   $$ select c.name from _capabilities() c
      join pg_proc p on p.proname = c.name and p.pronamespace = 'pgq_sql'::regnamespace
      where p.prosrc not like format(E'%%\nbegin\n  perform _check_caller(%L);%%', c.name)
      group by c.name having array_agg(c.capability) <@ '{admin,owner}' $$,
-  'every admin function begins with that check');
+  'every admin function checks its caller first');
 select _repair();
 select ok(
-  not has_function_privilege('public', 'purge_queue(text)', 'execute'), 'a repair closes them');
+  not has_function_privilege('public', 'purge_queue(text)', 'execute'),
+  '_repair revokes EXECUTE from PUBLIC');
 
 create function public.purge_q() returns bigint security definer return pgq_sql.purge_queue('q');
 alter function public.purge_q owner to pgq_test_admin;

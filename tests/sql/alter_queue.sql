@@ -1,8 +1,8 @@
--- alter_queue: every setting there and back, what jobs keep, what holds at once, what it refuses.
+-- alter_queue: changing and resetting settings, their effect on existing jobs, and errors.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-\ir support/wake.sql
+\ir support/notify.sql
 select plan(83);
 select create_queue('letters');
 select create_queue('q');
@@ -13,28 +13,28 @@ create function pg_temp.settings() returns jsonb language sql as
 create temp table fresh as select pg_temp.settings() as settings;
 create function pg_temp.altered(arguments text) returns boolean language plpgsql as $$
 declare
-  answer boolean;
+  result boolean;
 begin
-  execute format('select pgq_sql.alter_queue(''q'', %s)', arguments) into answer;
-  return answer;
+  execute format('select pgq_sql.alter_queue(''q'', %s)', arguments) into result;
+  return result;
 end $$;
 
--- What alter_queue answers and what it changes: given, given again, reset, reset again.
-create function pg_temp.there_and_back(setting text, value text) returns jsonb language plpgsql
+-- Sets a setting twice and resets it twice. Returns each result and what changed.
+create function pg_temp.set_and_reset(setting text, value text) returns jsonb language plpgsql
 as $$
 declare
   given constant text := format('%s => %L', setting, value);
   back constant text := format('reset => array[%L]', setting);
-  told jsonb := '[]';
+  result jsonb := '[]';
 begin
-  told := told || jsonb_build_array(pg_temp.altered(given), (
+  result := result || jsonb_build_array(pg_temp.altered(given), (
     select jsonb_object_agg(n.key, n.value)
     from fresh f, jsonb_each(pg_temp.settings()) n
     where n.value is distinct from f.settings -> n.key));
-  told := told || jsonb_build_array(pg_temp.altered(given));
-  told := told || jsonb_build_array(pg_temp.altered(back), (
+  result := result || jsonb_build_array(pg_temp.altered(given));
+  result := result || jsonb_build_array(pg_temp.altered(back), (
     select pg_temp.settings() = f.settings from fresh f));
-  return told || jsonb_build_array(pg_temp.altered(back));
+  return result || jsonb_build_array(pg_temp.altered(back));
 end $$;
 create temp table tried (setting text, value text, shown jsonb);
 insert into tried values
@@ -57,47 +57,49 @@ insert into tried values
   ('notify', 'false', 'false'),
   ('max_payload', '10', '10');
 select is(
-  pg_temp.there_and_back(setting, value),
+  pg_temp.set_and_reset(setting, value),
   jsonb_build_array(true, jsonb_build_object(setting, shown), false, true, true, false),
-  setting || ' changes, once, and nothing else does; reset takes it back, once')
+  setting || ' is set and reset idempotently, without changing other settings')
 from tried;
--- It excludes a dead letter queue, which `there_and_back` leaves behind.
+-- dead_group = 'block' is not allowed with a dead-letter queue.
 select alter_queue('q', reset => '{dead_letter_queue}');
 insert into tried values ('dead_group', 'block', '"block"');
 select is(
-  pg_temp.there_and_back(setting, value),
+  pg_temp.set_and_reset(setting, value),
   jsonb_build_array(true, jsonb_build_object(setting, shown), false, true, true, false),
-  setting || ' changes alike')
+  setting || ' is set and reset idempotently')
 from tried where setting = 'dead_group';
 select set_eq(
   $$ select setting from tried $$,
   $$ select unnest(proargnames) from pg_proc
      where oid = 'alter_queue'::regproc except values ('queue'), ('reset'), ('options') $$,
-  'these are all settings');
+  'the test covers every setting');
 select set_eq(
   $$ select setting from tried $$, $$ select jsonb_object_keys(settings) from fresh $$,
-  'and the view shows them all');
+  'the view shows every setting');
 
--- Nothing, several, both.
+-- No changes, several changes, and a change combined with reset.
 create temp table versions as select count(*) as n from queue;
 select is(alter_queue('q'), false, 'no setting, no change');
 select is(
-  alter_queue('q', max_attempts => 5, keep_dead => '14 days'), false, 'the same is no change');
-select is(alter_queue('q', keep_done => '0'), false, 'no history is no change from none');
+  alter_queue('q', max_attempts => 5, keep_dead => '14 days'), false,
+  'the current values are no change');
+select is(alter_queue('q', keep_done => '0'), false, 'keep_done 0 equals the default');
 select is(alter_queue('q', reset => null), false, 'reset null resets nothing');
-select is((select count(*) from queue), (select n from versions), 'no change makes no version');
+select is((select count(*) from queue), (select n from versions),
+  'an unchanged queue gets no new version');
 select is(
   alter_queue('q', max_attempts => 2, retry_delay => '1 min', expires_in => '1 h'), true,
-  'several at once');
+  'several settings change at once');
 select is(
   alter_queue('q', max_attempts => 3, reset => '{max_attempts,expires_in}'), true,
-  'given and reset at once');
+  'a value and reset can be combined');
 select results_eq(
   $$ select max_attempts, retry_delay, expires_in from queues where queue = 'q' $$,
   $$ values (3, interval '1 min', null::interval) $$,
-  'what is given wins over reset, what is not named stays');
-select is(alter_queue('q', keep_done => '1 day'), true, 'history');
-select is(alter_queue('q', keep_done => '0'), true, 'and none again');
+  'a value overrides reset; other settings stay');
+select is(alter_queue('q', keep_done => '1 day'), true, 'history is enabled');
+select is(alter_queue('q', keep_done => '0'), true, 'history is disabled');
 select set_config('test.ahead', '10 s', true);
 select created_at as before from queues where queue = 'q' \gset
 select alter_queue('q', max_attempts => 3);
@@ -107,9 +109,9 @@ select is(
 select alter_queue('q', max_attempts => 4);
 select ok(
   (select created_at > timestamptz :'before' + interval '9 s' from queues where queue = 'q'),
-  'and tells since when it is so');
+  'created_at advances with a change');
 
--- Jobs keep what they were enqueued under.
+-- Jobs keep the settings they were enqueued with.
 select create_queue('old', max_attempts => 1, visibility_timeout => '10 s',
   retry_backoff => 'fixed', retry_factor => 1, retry_delay => '1 s', retry_max_delay => '1 s',
   retry_jitter => '[1,1]');
@@ -125,19 +127,19 @@ select results_eq(
   $$ values (1, interval '10 s', 'fixed', 1::float8, interval '1 s', interval '1 s',
          numrange '[1,1]', null::interval, interval '0'),
        (7, '1 min', 'linear', 4, '2 s', '3 s', '[0,1]', '1 h', '1 day') $$,
-  'a job shows the settings of its time');
+  'each job shows its original settings');
 create temp table held as select * from claim('old', 'w', 3);
 select results_eq(
   $$ select payload, max_attempts, lease_until - observed_at from held $$,
   $$ values (jsonb '"old 1"', 1, interval '10 s'), ('"old 2"', 1, '10 s'), ('"new"', 7, '1 min') $$,
-  'runs under them');
+  'claims use the original settings');
 select results_eq(
   $$ select outcome from held h, retry(h.job_id, h.token) outcome where payload <> '"old 2"' $$,
   $$ values ('dead'), ('retried') $$,
-  'has their attempts');
+  'retry uses the original max_attempts');
 select is(
   (select run_at - _now() between interval '0' and interval '2 s' from jobs
-   where payload = '"new"'), true, 'and their delays');
+   where payload = '"new"'), true, 'retry uses the job''s backoff settings');
 select set_config('test.ahead', '13 s', true);
 update held set token = c.token from claim('old', 'w', 3) c where c.job_id = held.job_id;
 select results_eq(
@@ -145,41 +147,44 @@ select results_eq(
   $$ values ('acked'), ('acked') $$, 'the others are acked');
 select results_eq(
   $$ select payload from done_jobs $$, $$ values (jsonb '"new"') $$,
-  'history is for those that came after it was asked for');
+  'only jobs enqueued with keep_done are kept');
 select throws_ok(
   $$ select enqueue('old', '"too long"') $$, 'JQ007', null,
-  'a new max_payload is for what is enqueued from then on');
+  'a new max_payload applies to new jobs');
 
--- What is the queue's own holds at once, for jobs that were there before too.
+-- notify, dead_letter_queue and keep_dead also apply to existing jobs.
 select create_queue('own', keep_dead => '10 days', retry_delay => '0');
 select enqueue_many('own', array['1', '2', '3', '4']::jsonb[]);
-select pg_temp.woken();
+select pg_temp.notified();
 create temp table mine as select * from claim('own', 'w', 4);
 select release(job_id, token) from mine where payload = '1';
-select is(pg_temp.woken(), 'own', 'a queue that notifies');
+select is(pg_temp.notified(), 'own', 'release notifies by default');
 update mine set token = c.token from claim('own', 'w') c where c.job_id = mine.job_id;
 select alter_queue('own', notify => false);
 select release(job_id, token) from mine where payload = '1';
 select enqueue('own', '5');
-select is(pg_temp.woken(), '', 'notifies no more, for no job');
+select is(pg_temp.notified(), '', 'notify = false applies to old and new jobs');
 select alter_queue('own', reset => '{notify}');
 select enqueue('own', '6');
-select is(pg_temp.woken(), 'own', 'until it is told to');
+select is(pg_temp.notified(), 'own', 'reset restores notifications');
 
 select is(
-  (select dead_letter(job_id, token) from mine where payload = '2'), 'dead', 'a dead job');
+  (select dead_letter(job_id, token) from mine where payload = '2'), 'dead',
+  'a job dies before dead_letter_queue is set');
 select alter_queue('own', dead_letter_queue => 'letters');
 select is(
-  (select dead_letter(job_id, token) from mine where payload = '3'), 'dead', 'a second');
+  (select dead_letter(job_id, token) from mine where payload = '3'), 'dead',
+  'a job dies while it is set');
 select alter_queue('own', reset => '{dead_letter_queue}');
 select is(
-  (select dead_letter(job_id, token) from mine where payload = '4'), 'dead', 'a third');
+  (select dead_letter(job_id, token) from mine where payload = '4'), 'dead',
+  'a job dies after it is reset');
 select results_eq(
   $$ select payload from dead_jobs where queue = 'own' order by job_id $$,
-  $$ values (jsonb '2'), ('4') $$, 'without dead letter queue they are kept');
+  $$ values (jsonb '2'), ('4') $$, 'without a dead-letter queue, jobs go to dead_jobs');
 select results_eq(
   $$ select payload -> 'payload' from jobs where queue = 'letters' $$,
-  $$ values (jsonb '3') $$, 'with one that died there, though enqueued before');
+  $$ values (jsonb '3') $$, 'a new dead-letter queue applies to existing jobs');
 
 create function pg_temp.kept() returns bigint language sql as $$
   select pgq_sql.sweep();
@@ -189,41 +194,43 @@ select set_config('test.ahead', '5 days', true);
 select is(pg_temp.kept(), 2::bigint, 'dead jobs are kept for keep_dead');
 select alter_queue('own', keep_dead => '20 days');
 select set_config('test.ahead', '15 days', true);
-select is(pg_temp.kept(), 2::bigint, 'a longer one keeps those that are dead already');
+select is(pg_temp.kept(), 2::bigint, 'a longer keep_dead applies to existing dead jobs');
 select alter_queue('own', keep_dead => '1 day');
-select is(pg_temp.kept(), 0::bigint, 'a shorter one does not');
+select is(pg_temp.kept(), 0::bigint, 'a shorter keep_dead applies to existing dead jobs');
 
 select pause_queue('own');
 select alter_queue('own', max_attempts => 2);
 select is((select paused from queues where queue = 'own'), true, 'a paused queue stays paused');
 
--- Dead letters never go round.
+-- Dead-letter queues cannot form a cycle.
 select create_queue(name) from unnest(array['a', 'b', 'c']) name;
-select is(alter_queue('a', dead_letter_queue => 'b'), true, 'dead letters of dead letters');
-select is(alter_queue('b', dead_letter_queue => 'c'), true, 'and of those');
+select is(alter_queue('a', dead_letter_queue => 'b'), true, 'a chain of two queues is allowed');
+select is(alter_queue('b', dead_letter_queue => 'c'), true, 'a chain of three is allowed');
 select throws_ok(
   format('select alter_queue(''c'', dead_letter_queue => %L)', name), 'JQ004', null,
-  format('of c they cannot go to %s', name))
+  format('a link from c to %s is a cycle', name))
 from unnest(array['a', 'b', 'c']) name;
 select alter_queue('b', reset => '{dead_letter_queue}');
-select is(alter_queue('c', dead_letter_queue => 'a'), true, 'an open circle is none');
--- Nobody can make one; were there one all the same, nothing may run for ever.
+select is(alter_queue('c', dead_letter_queue => 'a'), true,
+  'the link is allowed once the chain is broken');
+-- The check must terminate even if a cycle already exists.
 update queue set dead_letter_queue_id = (select q.id from queue q where q.name = 'c' and q.current)
 where name = 'b' and current;
-select is(create_queue('d', dead_letter_queue => 'a'), true, 'a circle further on ends nothing');
+select is(create_queue('d', dead_letter_queue => 'a'), true,
+  'the check terminates on an existing cycle');
 
--- Refused.
+-- Invalid arguments.
 create temp table before as select * from queue;
 select throws_ok(
   $$ select alter_queue('nowhere', max_attempts => 1) $$, 'JQ001', null, 'an unknown queue');
-select throws_ok($$ select alter_queue(null) $$, '22023', null, 'no queue');
+select throws_ok($$ select alter_queue(null) $$, '22023', null, 'a null queue');
 select throws_ok(
   $$ select alter_queue('q', dead_letter_queue => 'nowhere') $$, 'JQ001', null,
   'an unknown dead letter queue');
 select throws_ok(
   $$ select alter_queue('q', options => '{"colour": 1}') $$, 'JQ005', null, 'an unknown option');
 select throws_ok(
-  format('select alter_queue(''q'', %s)', setting), '22023', null, setting || ' is refused')
+  format('select alter_queue(''q'', %s)', setting), '22023', null, setting || ' is rejected')
 from unnest(array[
   'max_attempts => 0',
   'visibility_timeout => ''0''',
@@ -245,7 +252,7 @@ from unnest(array[
   'reset => ''{max_attempts,null}''',
   'options => ''[]'''
 ]) setting;
-select set_eq($$ select * from queue $$, $$ select * from before $$, 'nothing was half changed');
+select set_eq($$ select * from queue $$, $$ select * from before $$, 'failed calls change nothing');
 
 select * from finish();
 rollback;

@@ -1,11 +1,11 @@
--- cancel, promote, suspend, resume, reprioritize: each answers in each state, and does as it says.
+-- cancel, promote, suspend, resume and reprioritize, applied to jobs in every state.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 select plan(75);
 select create_queue('q'), create_queue('kept', keep_done => '1 day');
 
--- Starts anew with one job in the given state; answers its id.
+-- Replaces all jobs with one job in the given state and returns its id.
 create function pg_temp.job_that_is(state text) returns bigint language plpgsql as $$
 declare
   id bigint;
@@ -29,19 +29,19 @@ begin
   return id;
 end
 $$;
--- What a call answers about a job in a state, and the state afterwards.
-create function pg_temp.told(call text, state text) returns text language plpgsql as $$
+-- Returns the result of a call on a job in the given state, and the job's new state.
+create function pg_temp.result_in_state(call text, state text) returns text language plpgsql as $$
 declare
   id constant bigint := pg_temp.job_that_is(state);
-  answer text;
+  result text;
 begin
-  execute format('select pgq_sql.%s', replace(call, ':id', id::text)) into answer;
-  return concat_ws(', then ', answer, (select j.state from pgq_sql.get_job(id) j));
+  execute format('select pgq_sql.%s', replace(call, ':id', id::text)) into result;
+  return concat_ws(', then ', result, (select j.state from pgq_sql.get_job(id) j));
 end
 $$;
 
 select is(
-  pg_temp.told(call, state), wanted, format('%s of a job that is %s', call, state))
+  pg_temp.result_in_state(call, state), wanted, format('%s of a job that is %s', call, state))
 from (values
   ('cancel(:id)', 'ready', 'cancelled'),
   ('cancel(:id)', 'scheduled', 'cancelled'),
@@ -83,7 +83,7 @@ from (values
   ('reprioritize(:id, 5)', 'gone', 'gone')
 ) v (call, state, wanted);
 
-select throws_ok(format('select %s', call), '22023', null, call || ' is refused')
+select throws_ok(format('select %s', call), '22023', null, call || ' is rejected')
 from unnest(array[
   'cancel(null)',
   'promote(null)',
@@ -98,19 +98,19 @@ from unnest(array[
 -- cancel
 select pg_temp.job_that_is('running') as id \gset
 select cancel(:id);
-select is(ack(:id, 1), 'gone', 'the ack of a cancelled job');
-select is((select outcome from heartbeat(:id, 1)), 'gone', 'its heartbeat');
-select is(retry(:id, 1), 'gone', 'its retry');
-select is_empty($$ select from dead_jobs $$, 'it is not dead');
-select is_empty($$ select from done_jobs $$, 'nor history, if the queue keeps none');
+select is(ack(:id, 1), 'gone', 'ack of a cancelled job returns gone');
+select is((select outcome from heartbeat(:id, 1)), 'gone', 'heartbeat returns gone');
+select is(retry(:id, 1), 'gone', 'retry returns gone');
+select is_empty($$ select from dead_jobs $$, 'a cancelled job is not dead');
+select is_empty($$ select from done_jobs $$, 'no history is kept without keep_done');
 select job_id as id from enqueue('kept', '"a"', headers => '{"h": 1}') \gset
 select cancel(:id);
 select results_eq(
   format($$ select queue collate "default", state, payload, headers, attempt, result,
        ended_at is not null from get_job(%s) $$, :id),
   $$ values ('kept', 'cancelled', jsonb '"a"', jsonb '{"h": 1}', 0, null::jsonb, true) $$,
-  'else it is kept as cancelled');
-select is(cancel(:id), 'gone', 'and cannot be cancelled again');
+  'keep_done keeps a cancelled job');
+select is(cancel(:id), 'gone', 'a second cancel returns gone');
 
 -- promote
 select pg_temp.job_that_is('scheduled') as id \gset
@@ -129,16 +129,16 @@ select suspend(:id);
 select is(
   (select run_at from get_job(:id)), :'due'::timestamptz,
   'a suspended job still shows its run time');
-select is(next_run_at('q'), null, 'but nobody waits for it');
+select is(next_run_at('q'), null, 'next_run_at ignores a suspended job');
 select set_config('test.ahead', '10 years', true);
-select is_empty($$ select from claim('q', 'w') $$, 'it is never claimed');
+select is_empty($$ select from claim('q', 'w') $$, 'a suspended job is not claimed');
 select sweep();
-select is((select state from get_job(:id)), 'suspended', 'nor swept');
-select is(resume(:id), 'resumed', 'until it is resumed');
+select is((select state from get_job(:id)), 'suspended', 'sweep leaves it suspended');
+select is(resume(:id), 'resumed', 'the job is resumed');
 select ok(
   (select run_at between _now() - interval '1 min' and _now() from get_job(:id)),
-  'with a fresh run time if the old one is past: claims do not look back');
-select is((select job_id from claim('q', 'w')), :id::bigint, 'then it is claimed');
+  'resume moves a past run time to now');
+select is((select job_id from claim('q', 'w')), :id::bigint, 'a resumed job is claimed');
 select set_config('test.ahead', '', true);
 
 select pg_temp.job_that_is('scheduled') as id \gset
@@ -148,25 +148,27 @@ select resume(:id);
 select results_eq(
   format($$ select state, run_at from get_job(%s) $$, :id),
   format($$ values ('scheduled', timestamptz %L) $$, :'due'),
-  'a run time to come stands after resume');
+  'resume keeps a future run time');
 select pg_temp.job_that_is('retrying') as id \gset
 select suspend(:id);
 select is(promote(:id), 'suspended', 'a suspended job is not promoted');
 select resume(:id);
-select is(promote(:id), 'promoted', 'after resume it is');
-select is((select attempt from claim('q', 'w')), 2, 'its attempts have gone on');
+select is(promote(:id), 'promoted', 'a resumed job can be promoted');
+select is((select attempt from claim('q', 'w')), 2, 'suspension keeps the attempt count');
 delete from job;
 select job_id as id from enqueue('q', expires_in => '1 min') \gset
 select suspend(:id);
 select set_config('test.ahead', '61 s', true);
 select sweep();
 select is(
-  (select reason from get_job(:id)), 'expired', 'expiry counts on while a job is suspended');
-select ok((select isfinite(run_at) from dead_jobs where job_id = :id), 'its run time is kept');
+  (select reason from get_job(:id)), 'expired', 'a suspended job can expire');
+select ok((select isfinite(run_at) from dead_jobs where job_id = :id),
+  'dead_jobs has its original run time');
 select create_queue('kept', keep_done => '1 day');
 select job_id as id from enqueue('kept') \gset
 select suspend(:id), cancel(:id);
-select ok((select isfinite(run_at) from done_jobs where job_id = :id), 'in history too');
+select ok((select isfinite(run_at) from done_jobs where job_id = :id),
+  'done_jobs has the original run time');
 select set_config('test.ahead', '', true);
 
 -- reprioritize
@@ -185,17 +187,17 @@ select run_at as due from get_job(:id) \gset
 select reprioritize(:id, -32768);
 select results_eq(
   format($$ select priority, run_at from get_job(%s) $$, :id),
-  format($$ values (-32768, timestamptz %L) $$, :'due'), 'a run time to come stands');
-select is(promote(:id), 'promoted', 'it can be promoted there');
-select is((select priority from claim('q', 'w')), -32768, 'and claimed');
+  format($$ values (-32768, timestamptz %L) $$, :'due'), 'reprioritize keeps a future run time');
+select is(promote(:id), 'promoted', 'a reprioritized job can be promoted');
+select is((select priority from claim('q', 'w')), -32768, 'it is claimed at the new priority');
 delete from job;
 select job_id as id from enqueue('q', delay => '1 h') \gset
 select suspend(:id);
 select reprioritize(:id, 32767);
-select is(resume(:id), 'resumed', 'a suspended job keeps its run time when it moves');
+select is(resume(:id), 'resumed', 'a reprioritized job stays suspended until resume');
 select results_eq(
   format($$ select priority, state from get_job(%s) $$, :id),
-  $$ values (32767, 'scheduled') $$, 'and is scheduled there');
+  $$ values (32767, 'scheduled') $$, 'it keeps its run time at the new priority');
 
 select * from finish();
 rollback;

@@ -1,27 +1,17 @@
--- next_runs: what a cron expression means, field by field, and where clocks change.
+-- next_runs: cron syntax, time zones and daylight saving changes.
 begin;
 set local search_path = pgq_sql, tap, public;
 set local timezone = 'UTC';
+\ir support/helpers.sql
 select plan(108);
 
--- The next runs after an instant, in the zone's own time.
+-- Returns the next run times as local times.
 create function pg_temp.runs(cron text, after text, n int default 1, zone text default 'UTC')
 returns text language sql as $$
   select string_agg(to_char(run_at at time zone zone, 'YYYY-MM-DD HH24:MI'), ', ' order by run_at)
   from pgq_sql.next_runs(cron, timezone => zone, n => n,
     after => after::timestamp at time zone zone)
 $$;
--- The first line of an error and its detail.
-create function pg_temp.refused(call text) returns text language plpgsql as $$
-declare
-  detail text;
-begin
-  execute call;
-  return 'accepted';
-exception when invalid_parameter_value then
-  get stacked diagnostics detail = pg_exception_detail;
-  return concat_ws(': ', sqlerrm, nullif(detail, ''));
-end $$;
 
 -- 2024-02-28 is a Wednesday of a leap year.
 select is(pg_temp.runs(cron, '2024-02-28 12:34', 3), runs, cron)
@@ -42,11 +32,11 @@ from (values
   ('0 0 * * 7', '2024-03-03 00:00, 2024-03-10 00:00, 2024-03-17 00:00'),
   ('0 0 * * 0', '2024-03-03 00:00, 2024-03-10 00:00, 2024-03-17 00:00'),
   (E'  0\t0  * *\n1 ', '2024-03-04 00:00, 2024-03-11 00:00, 2024-03-18 00:00'),
-  -- Either of two restricted days; both, if one field begins with a star.
+  -- Either day field may match, unless one starts with a star.
   ('0 0 13 * fri', '2024-03-01 00:00, 2024-03-08 00:00, 2024-03-13 00:00'),
   ('0 0 */2 * fri', '2024-03-01 00:00, 2024-03-15 00:00, 2024-03-29 00:00'),
   ('0 0 1-7 * */7', '2024-03-03 00:00, 2024-04-07 00:00, 2024-05-05 00:00'),
-  -- The rarest there is.
+  -- The rarest date.
   ('0 0 29 2 */7', '2032-02-29 00:00, 2060-02-29 00:00, 2088-02-29 00:00'),
   ('@hourly', '2024-02-28 13:00, 2024-02-28 14:00, 2024-02-28 15:00'),
   ('@daily', '2024-02-29 00:00, 2024-03-01 00:00, 2024-03-02 00:00'),
@@ -58,17 +48,17 @@ from (values
 ) v (cron, runs);
 select is(
   pg_temp.runs('0 0 29 2 */7', '2184-03-01', 1), '2224-02-29 00:00',
-  'forty years, where a century has no leap year');
+  'finds a match 40 years ahead, across a non-leap century year');
 select is(pg_temp.runs(cron, '2024-02-28', 3), null, 'never: ' || cron)
 from unnest(array['0 0 30 2 *', '0 0 31 4,6,9,11 *', '* * 31 2 */2']) cron;
 select is(
   pg_temp.runs('0 0 30 2 mon', '2024-02-20', 2), '2024-02-26 00:00, 2025-02-03 00:00',
-  'a day that no month has leaves the other field');
+  'the weekday matches even if the day of month never does');
 
--- What is none says where.
+-- Errors name the invalid field.
 select is(
-  pg_temp.refused(format('select pgq_sql.next_runs(%L)', cron)),
-  'cron expression is not valid: ' || detail, 'refused: ' || cron)
+  pg_temp.error_of(format('select pgq_sql.next_runs(%L)', cron)),
+  '22023 cron expression is not valid: ' || detail, 'rejected: ' || cron)
 from (values
   ('60 * * * *', 'minute "60"'),
   ('* 24 * * *', 'hour "24"'),
@@ -97,20 +87,20 @@ from (values
   ('@reboot', '"@reboot" has 1 fields')
 ) v (cron, detail);
 select throws_ok(
-  $$ select next_runs('* * L * *') $$, '22023', null, 'with the SQLSTATE of a bad argument');
+  $$ select next_runs('* * L * *') $$, '22023', null, 'an invalid expression raises 22023');
 
--- Time zones: names that know their summer, and nothing else.
-select is(pg_temp.refused(format('select pgq_sql.next_runs(''@daily'', timezone => %L)', zone)),
-  format('no such time zone: timezone "%s"', zone), 'no zone: ' || zone)
+-- Only UTC and IANA time zone names are accepted.
+select is(pg_temp.error_of(format('select pgq_sql.next_runs(''@daily'', timezone => %L)', zone)),
+  format('22023 no such time zone: timezone "%s"', zone), 'invalid zone: ' || zone)
 from unnest(array['Europe/Atlantis', 'CET', 'EST', 'PST', '', 'Berlin/Mitte7', '+02:00', 'utc+1',
   'Europe/Berlin; drop']) zone;
-select is(pg_temp.refused(format('select pgq_sql.next_runs(''@daily'', timezone => %L)', zone)),
-  'accepted', 'a zone: ' || zone)
+select is(pg_temp.error_of(format('select pgq_sql.next_runs(''@daily'', timezone => %L)', zone)),
+  'accepted', 'valid zone: ' || zone)
 from unnest(array['UTC', 'Etc/UTC', 'Etc/GMT-14', 'America/Port-au-Prince',
   'America/Argentina/Buenos_Aires', 'America/North_Dakota/New_Salem']) zone;
 
--- Where the clock goes forward: Berlin 02:00 to 03:00, Lord Howe 02:00 to 02:30, Havana at
--- midnight, Samoa by a whole day.
+-- Clocks move forward: Berlin from 02:00 to 03:00, Lord Howe from 02:00 to 02:30, Havana at
+-- midnight, and Samoa by a whole day.
 select is(pg_temp.runs(cron, after, 3, zone), runs, format('forward: %s in %s', cron, zone))
 from (values
   ('30 2 * * *', '2024-03-30 12:00', 'Europe/Berlin',
@@ -137,13 +127,14 @@ from (values
     '2011-12-29 12:00, 2011-12-31 00:00, 2011-12-31 12:00')
 ) v (cron, after, zone, runs);
 
--- Where it goes back: Berlin 03:00 to 02:00, Lord Howe 02:00 to 01:30. In UTC, to tell them apart.
-create function pg_temp.back(cron text, after text, n int, zone text)
+-- Clocks move back: Berlin from 03:00 to 02:00, Lord Howe from 02:00 to 01:30. Results are in UTC
+-- because local times are ambiguous.
+create function pg_temp.utc_runs(cron text, after text, n int, zone text)
 returns text language sql as $$
   select string_agg(to_char(run_at, 'DD HH24:MI'), ', ' order by run_at)
   from pgq_sql.next_runs(cron, timezone => zone, n => n, after => (after || '+00')::timestamptz)
 $$;
-select is(pg_temp.back(cron, after, 4, zone), runs, format('back: %s in %s', cron, zone))
+select is(pg_temp.utc_runs(cron, after, 4, zone), runs, format('back: %s in %s', cron, zone))
 from (values
   ('30 2 * * *', '2024-10-26 12:00', 'Europe/Berlin', '27 00:30, 28 01:30, 29 01:30, 30 01:30'),
   ('0 */2 * * *', '2024-10-26 22:00', 'Europe/Berlin', '27 00:00, 27 03:00, 27 05:00, 27 07:00'),
@@ -160,7 +151,7 @@ from (values
   ('30 23 * * *', '2010-11-06 12:00', 'America/St_Johns', '07 02:00, 08 03:00, 09 03:00, 10 03:00')
 ) v (cron, after, zone, runs);
 
--- Intervals know no zone.
+-- Intervals do not depend on a time zone.
 select is(
   (select string_agg(to_char(run_at, 'DD HH24:MI:SS'), ', ')
    from next_runs(every => '90 min', n => 3, after => '2024-03-31 00:10+00')),
@@ -168,8 +159,8 @@ select is(
 select is(
   (select string_agg(to_char(run_at, 'DD HH24:MI:SS.MS'), ', ')
    from next_runs(every => '1.5 s', n => 2, after => '2024-03-31 00:00:01.5+00')),
-  '31 00:00:03.000, 31 00:00:04.500', 'parts of a second, too');
-select is(pg_temp.refused('select pgq_sql.next_runs(' || arguments || ')'), told, arguments)
+  '31 00:00:03.000, 31 00:00:04.500', 'every accepts fractional seconds');
+select is(pg_temp.error_of('select pgq_sql.next_runs(' || arguments || ')'), '22023 ' || expected, arguments)
 from (values
   ('', 'either cron or every must be given'),
   ('''@daily'', ''1 h''', 'either cron or every must be given'),
@@ -181,11 +172,11 @@ from (values
   ('''@daily'', n => 1001', 'n is out of range: n = 1001'),
   ('''@daily'', n => null', 'n is out of range: n = '),
   ('''@daily'', after => ''infinity''', 'after is out of range: after = infinity')
-) v (arguments, told);
-select is_empty($$ select next_runs('@daily', n => 0) $$, 'none is none');
+) v (arguments, expected);
+select is_empty($$ select next_runs('@daily', n => 0) $$, 'n = 0 returns no rows');
 select ok(
   (select min(run_at) > now() and count(*) = 10 from next_runs('* * * * *')),
-  'after now, and ten of them');
+  'the default is ten runs after now');
 
 select * from finish();
 rollback;

@@ -1,16 +1,16 @@
--- enqueue and enqueue_many: what they store, what they refuse.
+-- enqueue and enqueue_many: stored values, validation and notifications.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 select plan(44);
 select create_queue('q', max_payload => 100);
 
-select is((select outcome from enqueue('q')), 'inserted', 'a job needs a queue only');
+select is((select outcome from enqueue('q')), 'inserted', 'only the queue is required');
 select results_eq(
   $$ select payload, headers, priority, attempt, max_attempts, state from jobs where queue = 'q' $$,
   $$ values (jsonb '{}', null::jsonb, 0, 0, 5, 'ready') $$,
   'its defaults are those of the queue');
--- A job is seen by the statements after the one that made it.
+-- A new job is visible only to later statements.
 select job_id from enqueue('q', delay => '1 min') \gset
 select is(
   (select state from jobs where job_id = :job_id), 'scheduled', 'a delayed job is scheduled');
@@ -30,23 +30,23 @@ select enqueue('q', '[1, "a"]', priority => -5, max_attempts => 2, headers => '{
 select results_eq(
   $$ select payload, headers, priority, max_attempts from jobs where priority = -5 $$,
   $$ values (jsonb '[1, "a"]', jsonb '{"trace": "t"}', -5, 2) $$,
-  'what is given is what is stored');
+  'the arguments are stored');
 select cmp_ok(
-  (select job_id from enqueue('q')), '>', (select max(job_id) from jobs), 'ids rise');
+  (select job_id from enqueue('q')), '>', (select max(job_id) from jobs), 'ids increase');
 
-select throws_ok($$ select enqueue('nowhere') $$, 'JQ001', null, 'an unknown queue is refused');
-select throws_ok($$ select enqueue(null) $$, '22023', null, 'no queue is refused');
+select throws_ok($$ select enqueue('nowhere') $$, 'JQ001', null, 'an unknown queue is rejected');
+select throws_ok($$ select enqueue(null) $$, '22023', null, 'a null queue is rejected');
 select throws_ok(
   $$ select enqueue('q', to_jsonb(repeat('x', 100))) $$, 'JQ007', null,
-  'a payload over the limit is refused');
+  'a payload over the limit is rejected');
 select throws_ok(
   $$ select enqueue('q', '1e1000') $$, 'JQ007', null,
-  'a payload counts as it would be printed');
+  'payload size is measured as JSON text');
 select throws_ok(
   $$ select enqueue('q', options => '{"colour": 1}') $$, 'JQ005', null,
-  'an unknown option is refused');
+  'an unknown option is rejected');
 select throws_ok(
-  format('select enqueue(''q'', %s)', argument), '22023', null, argument || ' is refused')
+  format('select enqueue(''q'', %s)', argument), '22023', null, argument || ' is rejected')
 from unnest(array[
   'null',
   'priority => 32768',
@@ -74,59 +74,60 @@ select results_eq(
   'each job has its own priority and delay, null meaning the default');
 select is_empty($$ select * from enqueue_many('q', '{}') $$, 'no payloads, no jobs');
 select throws_ok(
-  $$ select * from enqueue_many('q', null) $$, '22023', null, 'no array is refused');
+  $$ select * from enqueue_many('q', null) $$, '22023', null, 'null payloads are rejected');
 select throws_ok(
   $$ select * from enqueue_many('q', array['1', '2']::jsonb[], priorities => array[1]) $$,
-  '22023', null, 'arrays of unequal length are refused');
+  '22023', 'payloads has 2 elements but priorities has 1', 'arrays of unequal length are rejected');
 select throws_ok(
   $$ select * from enqueue_many('q', array['1', null]::jsonb[]) $$,
-  '22023', null, 'one bad item refuses the batch');
+  '22023', null, 'one bad item rejects the batch');
 select throws_ok(
   $$ select * from enqueue_many('q', array['1', to_jsonb(repeat('x', 100))]) $$,
-  'JQ007', null, 'one large item refuses the batch');
+  'JQ007', null, 'one large item rejects the batch');
 select is((select count(*) from jobs where payload in ('1', '2', '3')), 3::bigint,
-  'a refused batch leaves nothing');
+  'a rejected batch leaves nothing');
 select throws_ok(
   $$ select * from enqueue_many('nowhere', '{}') $$, 'JQ001', null,
-  'an unknown queue is refused even without payloads');
+  'an unknown queue is rejected even without payloads');
 
--- An interval compares as if years had 360 days, and counts as if they had 365.25.
+-- Interval comparison uses 360-day years, but conversion to seconds uses 365.25.
 select throws_ok(
-  format('select enqueue(%L, delay => %L)', 'q', d), '22023', null, d || ' is no delay')
+  format('select enqueue(%L, delay => %L)', 'q', d), '22023', null, d || ' is an invalid delay')
 from unnest(array['-12 mons 360 days', '289 years']) d;
 select throws_ok(
   $$ select enqueue_many('q', '{1}', delays => '{-12 mons 360 days}') $$, '22023', null,
-  'nor in a batch');
+  'a batch rejects such a delay');
 select throws_ok(
   $$ select enqueue_many('q', '{1}', run_ats => array[now() + '300 years']) $$, '22023', null,
-  'nor may its time be so far');
+  'a batch rejects a run time 300 years ahead');
 select throws_ok(
   $$ select enqueue('q', visibility_timeout => '-4 years 1461 days') $$, '22023', null,
-  'a lease of no time is refused');
+  'a lease that converts to zero is rejected');
 select throws_ok(
-  $$ select enqueue('q', expires_in => '289 years') $$, '22023', null, 'nor may expiry be so far');
+  $$ select enqueue('q', expires_in => '289 years') $$, '22023', null,
+  'an expires_in that converts out of range is rejected');
 
--- Idle consumers are woken by what is due soon, and by nothing else.
-\ir support/wake.sql
-create function pg_temp.woken_by(call text)
+-- Idle consumers are notified only of jobs that are due soon.
+\ir support/notify.sql
+create function pg_temp.notified_by(call text)
 returns text
 language plpgsql
 as $$
 begin
-  perform pg_temp.woken();
+  perform pg_temp.notified();
   execute format('select %s', call);
-  return pg_temp.woken();
+  return pg_temp.notified();
 end
 $$;
 select subscribe('w', 'q');
 select is(
-  pg_temp.woken_by(format(call, '0 s')) || ', ' || pg_temp.woken_by(format(call, '1 h')), 'q, ', call)
+  pg_temp.notified_by(format(call, '0 s')) || ', ' || pg_temp.notified_by(format(call, '1 h')), 'q, ', call)
 from unnest(array[
   'enqueue(''q'', delay => %L)', 'enqueue_many(''q'', ''{1}'', delays => array[%L::interval])',
   'publish(''w'', delay => %L)']) call;
 
 select is(
-  pg_temp.woken_by(format('release(%s, %s)', job_id, token)), 'q', 'and by what is given back')
+  pg_temp.notified_by(format('release(%s, %s)', job_id, token)), 'q', 'release notifies')
 from claim('q', 'w');
 
 select * from finish();

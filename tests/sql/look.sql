@@ -1,11 +1,11 @@
--- get_job, list_jobs, count_jobs, queue_stats: what they show of live, dead and done jobs.
+-- get_job, list_jobs, count_jobs and queue_stats, on live, dead and done jobs.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 select plan(72);
 select create_queue('q', keep_done => '1 day', max_attempts => 3), create_queue('other');
 
--- Takes the highest job of q; answers its token.
+-- Claims the next job of q and returns its token.
 create function pg_temp.take(worker text default 'w') returns bigint language sql as
   $$ select token from pgq_sql.claim('q', worker) $$;
 
@@ -31,15 +31,15 @@ select job_id as elsewhere from enqueue('other', '{"kind": "ready"}') \gset
 create temp table j (place, id) as
   values (1, :done::bigint), (2, :cancelled), (3, :dead), (4, :running), (5, :suspended),
     (6, :scheduled), (7, :ready), (8, :elsewhere);
--- Places in j of the ids that a query answers, in its order.
-create function pg_temp.places(call text) returns text language plpgsql as $$
+-- Maps the job ids that a call returns to their numbers in table j.
+create function pg_temp.numbers(call text) returns text language plpgsql as $$
 declare
-  told text;
+  result text;
 begin
   execute format(
     'select string_agg(j.place::text, '' '' order by x.ordinality)
-     from pgq_sql.%s with ordinality x join j on j.id = x.job_id', call) into told;
-  return told;
+     from pgq_sql.%s with ordinality x join j on j.id = x.job_id', call) into result;
+  return result;
 end
 $$;
 
@@ -73,16 +73,16 @@ select results_eq(
 select results_eq(
   format($$ select state, priority, attempt, expires_at from get_job(%s) $$, :ready),
   $$ values ('ready', -4, 0, null::timestamptz) $$, 'a ready job');
-select is_empty($$ select from get_job(-1) $$, 'no row for a job that never was');
+select is_empty($$ select from get_job(-1) $$, 'an unknown id returns no row');
 savepoint before;
 select purge_queue('other');
 select is_empty(
-  format('select from get_job(%s)', :elsewhere), 'nor for one of which nothing is kept');
+  format('select from get_job(%s)', :elsewhere), 'a purged job returns no row');
 rollback to before;
-select throws_ok($$ select get_job(null) $$, '22023', null, 'no id is refused');
+select throws_ok($$ select get_job(null) $$, '22023', null, 'a null id is rejected');
 
 -- list_jobs
-select is(pg_temp.places(call), wanted, call)
+select is(pg_temp.numbers(call), wanted, call)
 from (values
   ('list_jobs()', '1 2 3 4 5 6 7 8'),
   ('list_jobs(queue => ''q'')', '1 2 3 4 5 6 7'),
@@ -108,26 +108,28 @@ from (values
   ('list_jobs(after => 9223372036854775807)', null)
 ) v (call, wanted);
 select is(
-  pg_temp.places(format('list_jobs(after => %s, n => 3)', :dead)), '4 5 6',
+  pg_temp.numbers(format('list_jobs(after => %s, n => 3)', :dead)), '4 5 6',
   'the next page begins after the last id of this one');
 select is(
-  pg_temp.places(format('list_jobs(after => %s, n => 3)', :scheduled)), '7 8', 'the last page');
+  pg_temp.numbers(format('list_jobs(after => %s, n => 3)', :scheduled)), '7 8', 'the last page');
 select is(
-  pg_temp.places(format('list_jobs(''q'', after => %s, n => 2)', :cancelled)), '3 4',
-  'paging goes on through live, dead and done');
--- More than one step of ids that do not pass the filter.
+  pg_temp.numbers(format('list_jobs(''q'', after => %s, n => 2)', :cancelled)), '3 4',
+  'a page spans dead and live jobs');
+-- Pages that need several internal steps.
 savepoint before;
 select count(*) from enqueue_many('other', array_fill('1'::jsonb, array[2100]));
 select enqueue('other', '"last"');
 select is(
-  (select count(*) from list_jobs('other', n => 5000)), 2102::bigint, 'more than a thousand');
+  (select count(*) from list_jobs('other', n => 5000)), 2102::bigint,
+  'a page can exceed 1000 jobs');
 select is(
-  (select count(distinct job_id) from list_jobs('other', n => 1500)), 1500::bigint, 'each once');
+  (select count(distinct job_id) from list_jobs('other', n => 1500)), 1500::bigint,
+  'no job is listed twice');
 select is(
   (select payload from list_jobs(payload_has => '"last"', n => 1)), '"last"',
-  'one that is far away is found');
+  'a filter finds a distant job');
 rollback to before;
-select throws_ok(format('select %s', call), state, null, call || ' is refused')
+select throws_ok(format('select %s', call), state, null, call || ' is rejected')
 from (values
   ('list_jobs(n => null)', '22023'),
   ('list_jobs(n => -1)', '22023'),
@@ -150,23 +152,23 @@ select results_eq(
   'a row for each queue and state');
 select results_eq(
   $$ select queue, state, count from count_jobs(state => 'ready') $$,
-  $$ values ('other', 'ready', 1::bigint), ('q', 'ready', 1) $$, 'for one state');
+  $$ values ('other', 'ready', 1::bigint), ('q', 'ready', 1) $$, 'filtered by state');
 select results_eq(
   $$ select state, count from count_jobs('q', 'dead') $$, $$ values ('dead', 1::bigint) $$,
-  'for one queue and state');
-select is_empty($$ select count_jobs('other', 'dead') $$, 'no row where there is none');
+  'filtered by queue and state');
+select is_empty($$ select count_jobs('other', 'dead') $$, 'zero counts are omitted');
 
 -- queue_stats
 select results_eq(
   $$ select queue, paused, ready, scheduled, suspended, running, dead, oldest_ready > '0' as due,
        done_last_minute, dead_last_minute, exact from queue_stats('q') $$,
   $$ values ('q', false, 1::bigint, 1::bigint, 1::bigint, 1::bigint, 1::bigint, true, 2::bigint,
-    1::bigint, true) $$, 'a queue with all of them');
+    1::bigint, true) $$, 'every state is counted');
 select results_eq(
   $$ select ready, running, dead, done_last_minute, dead_last_minute, exact
      from queue_stats('other') $$,
   $$ values (1::bigint, 0::bigint, 0::bigint, null::bigint, 0::bigint, true) $$,
-  'no rate of done jobs where none are kept');
+  'done_last_minute is null without history');
 select enqueue('other', delay => '10 s');
 select set_config('test.ahead', '31 s', true);
 select results_eq(
@@ -174,37 +176,37 @@ select results_eq(
   $$ values (2::bigint, 0::bigint, true) $$, 'the oldest ready job is the one due first');
 select results_eq(
   $$ select ready, running from queue_stats('q') $$, $$ values (2::bigint, 0::bigint) $$,
-  'a job whose lease ran out is ready, swept or not');
+  'a job whose lease expired is ready, swept or not');
 select sweep();
 select results_eq(
   $$ select ready, running from queue_stats('q') $$, $$ values (2::bigint, 0::bigint) $$,
-  'and so afterwards');
+  'it is still ready after a sweep');
 select set_config('test.ahead', '61 s', true);
 select results_eq(
   $$ select dead, dead_last_minute, done_last_minute from queue_stats('q') $$,
-  $$ values (1::bigint, 0::bigint, 0::bigint) $$, 'rates are those of the last minute');
+  $$ values (1::bigint, 0::bigint, 0::bigint) $$, 'rates cover only the last minute');
 select create_queue('long', visibility_timeout => '1 h');
 select enqueue('long');
 select claim('long', 'w');
 select set_config('test.ahead', '1 h 63 s', true);
 select ok(
   (select ready = 1 and oldest_ready between '1 s' and '3 s' from queue_stats('long')),
-  'a job that ran has been ready since its lease ran out');
+  'oldest_ready counts from the end of an expired lease');
 select set_config('test.ahead', '61 s', true);
 select pause_queue('q');
-select is((select paused from queue_stats('q')), true, 'a paused queue says so');
+select is((select paused from queue_stats('q')), true, 'paused is true after pause_queue');
 select resume_queue('q');
-select is((select paused from queue_stats('q')), false, 'and that it goes on');
+select is((select paused from queue_stats('q')), false, 'paused is false after resume_queue');
 
 select create_queue('big', keep_done => '1 day');
 select is((select oldest_ready from queue_stats('big')), null, 'an empty queue has no oldest job');
 select count(*) from enqueue_many('big', array_fill('1'::jsonb, array[7]));
 select results_eq(
   $$ select ready, exact from queue_stats('big', 8) $$, $$ values (7::bigint, true) $$,
-  'below the bound all is exact');
+  'counts below the bound are exact');
 select results_eq(
   $$ select ready, exact from queue_stats('big', 5) $$, $$ values (5::bigint, false) $$,
-  'a figure that reaches it is a lower limit');
+  'a count at the bound is not exact');
 create temp table taken as select * from claim('big', 'w', 6);
 select results_eq(
   $$ select ready, running, exact from queue_stats('big', 100) $$,
@@ -213,26 +215,26 @@ select suspend(job_id) from jobs where queue = 'big' and state = 'ready';
 select dead_letter(job_id, token) from (select * from taken order by job_id limit 3) x;
 select results_eq(
   $$ select dead, dead_last_minute, exact from queue_stats('big', 2) $$,
-  $$ values (2::bigint, 2::bigint, false) $$, 'the dead count up to it');
+  $$ values (2::bigint, 2::bigint, false) $$, 'the dead count is bounded');
 select ack(job_id, token) from (select * from taken order by job_id desc limit 3) x;
 select discard_dead(queue => 'big');
 select results_eq(
   $$ select done_last_minute, exact from queue_stats('big', 2) $$,
-  $$ values (2::bigint, false) $$, 'so do the done');
+  $$ values (2::bigint, false) $$, 'the done count is bounded');
 select count(*) from enqueue_many('big', array_fill('1'::jsonb, array[3]),
   delays => array_fill('1 h'::interval, array[3]));
 select results_eq(
   $$ select scheduled, suspended, exact from queue_stats('big', 4) $$,
-  $$ values (3::bigint, 1::bigint, true) $$, 'scheduled and suspended ones are counted apart');
+  $$ values (3::bigint, 1::bigint, true) $$, 'scheduled and suspended jobs are counted separately');
 select results_eq(
   $$ select scheduled, exact from queue_stats('big', 3) $$, $$ values (3::bigint, false) $$,
-  'each up to the bound');
+  'the scheduled count is bounded');
 
--- What history keeps is shown until then.
+-- Expired history is hidden.
 select set_config('test.ahead', '1 day 1 h', true);
-select is_empty(format('select from get_job(%s)', :done), 'history past keep_done is not shown');
-select is(pg_temp.places('list_jobs(state => ''done'')'), null, 'nor listed');
-select is_empty($$ select count_jobs(state => 'done') $$, 'nor counted');
+select is_empty(format('select from get_job(%s)', :done), 'get_job hides it');
+select is(pg_temp.numbers('list_jobs(state => ''done'')'), null, 'list_jobs hides it');
+select is_empty($$ select count_jobs(state => 'done') $$, 'count_jobs hides it');
 
 select * from finish();
 rollback;

@@ -1,5 +1,4 @@
--- misfire, misfire_window and overlap: what becomes of ticks that nobody looked after in time, and
--- of those whose last job is not finished.
+-- misfire, misfire_window and overlap: missed ticks, and ticks during an unfinished job.
 begin;
 set local search_path = pgq_sql, tap, public;
 set local timezone = 'UTC';
@@ -10,7 +9,7 @@ select create_queue('q');
 create function pg_temp.at(instant text) returns void language sql as $$
   select set_config('test.ahead', (instant::timestamptz - clock_timestamp())::text, true)
 $$;
--- A sweep; then the ticks that have jobs, in the order of their ids. The jobs go.
+-- Sweeps, then deletes all jobs and returns their ticks in id order.
 create function pg_temp.swept(n int default 1000) returns text language plpgsql as $$
 declare
   made text;
@@ -22,7 +21,7 @@ begin
   return made;
 end $$;
 
--- Away from 12:00 to 12:34.
+-- Creates a schedule at 12:00 and first sweeps at the time `back`.
 create function pg_temp.missed(arguments text, back text default '12:34:30') returns text
 language plpgsql as $$
 begin
@@ -31,64 +30,66 @@ begin
   perform pg_temp.at('2030-01-07 ' || back);
   return pg_temp.swept();
 end $$;
-select is(pg_temp.missed('''*/10 * * * *'''), '12:30', 'one is the default: the last');
-select is((select next_run_at from schedules), '2030-01-07 12:40Z', 'and then the next');
-select is((select last_run_at from schedules), '2030-01-07 12:30Z', 'it is the last run');
-select is(pg_temp.swept(), null, 'once');
+select is(pg_temp.missed('''*/10 * * * *'''), '12:30',
+  'by default only the latest missed tick runs');
+select is((select next_run_at from schedules), '2030-01-07 12:40Z', 'the schedule advances');
+select is((select last_run_at from schedules), '2030-01-07 12:30Z', 'last_run_at is that tick');
+select is(pg_temp.swept(), null, 'the tick runs once');
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire => ''all'''), '12:10 12:20 12:30',
-  'all: each in order');
+  'all: every tick runs in order');
 select unschedule('s');
-select is(pg_temp.missed('''*/10 * * * *'', misfire => ''skip'''), null, 'skip: none');
-select is((select next_run_at from schedules), '2030-01-07 12:40Z', 'but the next');
+select is(pg_temp.missed('''*/10 * * * *'', misfire => ''skip'''), null,
+  'skip: no missed tick runs');
+select is((select next_run_at from schedules), '2030-01-07 12:40Z', 'skip: the schedule advances');
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire => ''skip''', '12:31:30'), '12:30',
-  'skip: within two minutes it is not missed');
+  'skip: a tick less than two minutes late runs');
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire => ''all'', misfire_window => ''20 min'''),
-  '12:20 12:30', 'within the window alone');
+  '12:20 12:30', 'only ticks within misfire_window run');
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire_window => ''4 min'''), null,
-  'the last one is too late');
-select is((select last_run_at from schedules), null, 'it has not run');
+  'a tick outside the window is dropped');
+select is((select last_run_at from schedules), null, 'last_run_at stays null');
 select unschedule('s');
 select is(
   pg_temp.missed('''*/10 * * * *'', misfire_window => ''270 s''', '12:34:29'), '12:30',
-  'a window''s end counts as within');
+  'a tick just inside the window runs');
 select unschedule('s');
 select is(
-  pg_temp.missed('every => ''7 min''', '12:34:30'), '12:30', 'the same for intervals');
+  pg_temp.missed('every => ''7 min''', '12:34:30'), '12:30', 'misfire also applies to intervals');
 select unschedule('s');
 
--- A long time away costs no more than a short one.
+-- A long outage.
 select pg_temp.at('2030-01-07 12:00:10');
 select schedule('s', 'q', '* * * * *');
 select pg_temp.at('2031-03-09 08:15:16');
-select is(pg_temp.swept(), '08:15', 'half a million ticks later: the last');
+select is(pg_temp.swept(), '08:15', 'only the latest of half a million ticks runs');
 select unschedule('s');
 
--- In bounded steps, in order, and nothing twice.
+-- Catching up is bounded, ordered and free of duplicates.
 select pg_temp.at('2030-01-07 12:00:10');
 select schedule('s', 'q', '* * * * *', misfire => 'all');
 select schedule('t', 'q', '*/2 * * * *', misfire => 'all');
 select pg_temp.at('2030-01-07 12:05:10');
-select is(pg_temp.swept(3), '12:01 12:02 12:03', 'at most n jobs');
-select is(pg_temp.swept(3), '12:02 12:04 12:04', 'who waits longest comes first');
-select is(pg_temp.swept(3), '12:05', 'the rest');
-select is(pg_temp.swept(3), null, 'and no more');
+select is(pg_temp.swept(3), '12:01 12:02 12:03', 'a sweep enqueues at most n jobs');
+select is(pg_temp.swept(3), '12:02 12:04 12:04', 'the most overdue schedule goes first');
+select is(pg_temp.swept(3), '12:05', 'the next sweep enqueues the rest');
+select is(pg_temp.swept(3), null, 'no tick is repeated');
 select unschedule('t');
 
--- A changed payload does not lose a tick that is late, nor do changed times.
+-- Changing a schedule keeps an overdue tick.
 select pg_temp.at('2030-01-07 12:06:30');
 select schedule('s', 'q', '* * * * *', payload => '1');
-select is(pg_temp.swept(), '12:06', 'late, and changed meanwhile');
+select is(pg_temp.swept(), '12:06', 'the tick survives a new payload');
 select pg_temp.at('2030-01-07 12:07:30');
 select schedule('s', 'q', '*/1 * * * *', payload => '1');
-select is(pg_temp.swept(), '12:07', 'late, and other times meanwhile');
+select is(pg_temp.swept(), '12:07', 'the tick survives a new expression');
 select unschedule('s');
 
 -- Overlap.
@@ -101,44 +102,46 @@ select results_eq(
   $$ select last_run_at, last_skip_at, next_run_at from schedules $$,
   $$ values (timestamptz '2030-01-07 12:01Z', timestamptz '2030-01-07 12:03Z',
     timestamptz '2030-01-07 12:04Z') $$,
-  'the ticks are over, and the view tells');
+  'the view shows the skipped ticks');
 select pg_temp.at('2030-01-07 12:04:10');
-select is((select count(*) from claim('q', 'w', 10)), 1::bigint, 'it is claimed');
+select is((select count(*) from claim('q', 'w', 10)), 1::bigint, 'the job is claimed');
 select pg_temp.at('2030-01-07 12:04:20');
 select ack(job_id, token) from jobs;
 select pg_temp.at('2030-01-07 12:05:10');
-select is(pg_temp.swept(), '12:05', 'finished: the next tick has its job');
+select is(pg_temp.swept(), '12:05', 'the next tick runs after the job ends');
 select schedule('s', 'q', every => '1 min', overlap => 'allow');
 select pg_temp.at('2030-01-07 12:06:10');
 select sweep();
 select pg_temp.at('2030-01-07 12:07:10');
 select sweep();
-select is((select count(*) from jobs), 2::bigint, 'allow: as many as there are');
-select is((select min(priority) from jobs), 0, 'of the queue''s own settings');
+select is((select count(*) from jobs), 2::bigint, 'allow: jobs overlap');
+select is((select min(priority) from jobs), 0, 'the jobs have the default priority');
 
 select schedule('s', 'q', every => '1 min', overlap => 'skip', misfire => 'all');
 select pg_temp.at('2031-01-07 12:07:10');
 select sweep();
 select is(
-  (select last_skip_at from schedules), '2031-01-07 12:07Z', 'a year of ticks is left out at once');
+  (select last_skip_at from schedules), '2031-01-07 12:07Z',
+  'a year of ticks is skipped in one sweep');
 select pg_temp.at('2030-01-07 12:07:10');
 select unschedule('s');
 
--- Others that leave no room: a job with the same key, the queue's policy.
+-- A held dedup key or a queue policy also skips a tick.
 select create_queue('one', policy => 'exclusive');
 select schedule('s', 'q', every => '1 min', dedup_key => 'k');
 select schedule('t', 'one', every => '1 min');
 select enqueue('q', dedup_key => 'k'), enqueue('one');
 select pg_temp.at('2030-01-07 12:08:10');
-select is((select count from sweep() where task = 'fired'), 0::bigint, 'none beside it');
+select is((select count from sweep() where task = 'fired'), 0::bigint, 'no duplicate is enqueued');
 select results_eq(
   $$ select last_skip_at, last_job_id, last_error from schedules order by name $$,
   $$ values (timestamptz '2030-01-07 12:08Z', null::bigint, null::text),
     ('2030-01-07 12:08Z', null, null) $$,
-  'and the view tells');
+  'the view shows the skipped ticks');
 select count(*) from (select pop('q', 9), pop('one', 9)) p;
 select pg_temp.at('2030-01-07 12:09:10');
-select is((select count from sweep() where task = 'fired'), 2::bigint, 'with room again they run');
+select is((select count from sweep() where task = 'fired'), 2::bigint,
+  'ticks run once the keys are free');
 
 select * from finish();
 rollback;

@@ -1,4 +1,4 @@
--- heartbeat with progress: what a handler says shows wherever its job is.
+-- Progress reported with heartbeat.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
@@ -15,28 +15,30 @@ select is((select progress from get_job(:one)), null, 'no progress at first');
 select results_eq(
   format($$ select outcome, lease_until - observed_at
      from heartbeat(%s, 1, progress => '{"done": 1}') $$, :one),
-  $$ values ('extended', interval '30 s') $$, 'it comes with the heartbeat');
-select is((select progress from get_job(:one)), '{"done": 1}', 'and shows');
-select is((select progress from jobs where job_id = :one), '{"done": 1}', 'in the view too');
+  $$ values ('extended', interval '30 s') $$, 'heartbeat accepts progress');
+select is((select progress from get_job(:one)), '{"done": 1}', 'get_job shows it');
+select is((select progress from jobs where job_id = :one), '{"done": 1}', 'the view shows it');
 select heartbeat(:one, 1);
-select is((select progress from get_job(:one)), '{"done": 1}', 'a heartbeat without leaves it');
+select is((select progress from get_job(:one)), '{"done": 1}',
+  'a heartbeat without progress keeps it');
 select is(
-  (select outcome from heartbeat(:one, 2, progress => '"stale"')), 'lost', 'a stale heartbeat');
-select is((select progress from get_job(:one)), '{"done": 1}', 'has nothing to say');
+  (select outcome from heartbeat(:one, 2, progress => '"stale"')), 'lost',
+  'a stale heartbeat returns lost');
+select is((select progress from get_job(:one)), '{"done": 1}', 'a stale heartbeat stores nothing');
 select heartbeat(:one, 1, progress => 'null');
-select is((select progress from get_job(:one)), 'null', 'JSON''s null is a value');
+select is((select progress from get_job(:one)), 'null', 'JSON null is stored');
 select is(
   (select outcome from heartbeat(:one, 1, progress => to_jsonb(repeat('x', 65534)))), 'extended',
   '65536 bytes are accepted');
 select throws_ok(
   format($$ select heartbeat(%s, 1, '1 h', to_jsonb(repeat('x', 65535))) $$, :one),
-  'JQ007', null, 'one more is not');
+  'JQ007', null, '65537 bytes are rejected');
 select ok(
   (select lease_until < _now() + interval '31 s' from get_job(:one)),
-  'nor is the lease extended then');
+  'a rejected heartbeat does not extend the lease');
 select throws_ok(
   format($$ select heartbeat(%s, 1, progress => '1e65536') $$, :one), 'JQ007', null,
-  'it counts as it would be printed');
+  'the size is measured as JSON text');
 
 select results_eq(
   format($$ select ordinal, job_id, outcome from heartbeat_many(
@@ -44,23 +46,23 @@ select results_eq(
        progresses => array['"two"', null, '"none"', '"stale"']::jsonb[]) $$, :one, :two, :three),
   format($$ values (1::bigint, %2$s::bigint, 'extended'), (2, %1$s, 'extended'), (3, -1, 'gone'),
        (4, %3$s, 'lost') $$, :one, :two, :three),
-  'many: each on its own merits');
+  'heartbeat_many returns an outcome per item');
 select results_eq(
   $$ select left(progress::text, 5) from jobs order by job_id $$,
-  $$ values ('"xxxx'), ('"two"'), (null) $$, 'each has its own progress');
+  $$ values ('"xxxx'), ('"two"'), (null) $$, 'each job has its own progress');
 select results_eq(
   format($$ select outcome from heartbeat_many(array[%1$s, %1$s], array[1, 1],
     progresses => array['"a"', '"b"']::jsonb[]) $$, :one),
   $$ values ('extended'), ('extended') $$, 'a job may be named twice');
-select is((select progress from get_job(:one)), '"b"', 'its last word counts');
+select is((select progress from get_job(:one)), '"b"', 'the last progress wins');
 select results_eq(
   format($$ select outcome, lease_until is null from heartbeat_many(array[%s, %s], array[1, 1],
     progresses => array['"c"', to_jsonb(repeat('x', 65535))]) $$, :one, :two),
   $$ values ('extended', false), ('progress too large', true) $$,
-  'one that is too large does not stop the others');
-select is((select progress from get_job(:two)), '"two"', 'and leaves its job as it was');
+  'an oversized item does not stop the others');
+select is((select progress from get_job(:two)), '"two"', 'its job is unchanged');
 select throws_ok(format('select heartbeat_many(array[%s], array[1], %s)', :one, argument),
-  '22023', null, argument || ' is refused')
+  '22023', null, argument || ' is rejected')
 from unnest(array[
   'progresses => array[''1'', ''2'']::jsonb[]',
   'progresses => ''{}''',
@@ -69,12 +71,14 @@ from unnest(array[
 
 select retry(:one, 1, 'boom', '0');
 select is(
-  (select progress from get_job(:one)), '"c"', 'the next run finds the progress of the one before');
+  (select progress from get_job(:one)), '"c"', 'progress survives a retry');
 select job_id as again from claim('q', 'w') \gset
-select is(ack(:one, 2), 'acked', 'that run ends');
-select is((select progress from get_job(:one) where state = 'done'), '"c"', 'history has it');
+select is(ack(:one, 2), 'acked', 'the job is acked');
+select is((select progress from get_job(:one) where state = 'done'), '"c"',
+  'a done job keeps its progress');
 select dead_letter(:two, 1);
-select is((select progress from get_job(:two) where state = 'dead'), '"two"', 'so have the dead');
+select is((select progress from get_job(:two) where state = 'dead'), '"two"',
+  'a dead job keeps its progress');
 
 select * from finish();
 rollback;

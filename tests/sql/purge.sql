@@ -1,4 +1,4 @@
--- purge_queue: what goes, what stays, and that nothing is kept of what goes.
+-- purge_queue: which jobs are deleted, and that they leave no trace.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
@@ -8,7 +8,7 @@ select create_queue('other');
 
 select is(purge_queue('q'), 0::bigint, 'an empty queue has nothing to purge');
 
--- One job of each state, and some that are not its.
+-- One job in each state, and one in another queue.
 select enqueue('q', '"runs"', dedup_key => 'runs', visibility_timeout => '1 h');
 select enqueue('q', '"done"');
 select enqueue('q', '"dead"');
@@ -34,23 +34,24 @@ select results_eq(
        ('"suspended"', 'suspended'), ('"urgent"', 'ready') $$,
   'a job of each state');
 
-select is(purge_queue('q'), 7::bigint, 'all go but one');
+select is(purge_queue('q'), 7::bigint, 'all jobs but one are deleted');
 select results_eq(
   $$ select payload, state from jobs where queue = 'q' $$,
-  $$ values (jsonb '"runs"', 'running') $$, 'the one that runs');
-select is((select count(*) from jobs where queue = 'other'), 1::bigint, 'other queues keep theirs');
+  $$ values (jsonb '"runs"', 'running') $$, 'the running job remains');
+select is((select count(*) from jobs where queue = 'other'), 1::bigint,
+  'other queues keep their jobs');
 select results_eq(
   $$ select payload from done_jobs $$, $$ values (jsonb '"done"') $$,
-  'what goes is no history; history stays');
+  'history is unchanged');
 select results_eq(
   $$ select payload from dead_jobs $$, $$ values (jsonb '"dead"') $$,
-  'nor is it dead; dead jobs stay');
+  'dead jobs are unchanged');
 select is(
   (select ack(job_id, token) from abandoned), 'gone',
-  'one whose lease had run out is gone to its worker');
+  'ack of a purged job with an expired lease returns gone');
 select is((select count(*) from dedup), 2::bigint, 'no dedup key is left behind');
-select is(purge_queue('q'), 0::bigint, 'a second time there is nothing');
-select is_empty($$ select * from claim('q', 'w', 10) $$, 'and nothing to claim');
+select is(purge_queue('q'), 0::bigint, 'a second purge deletes nothing');
+select is_empty($$ select * from claim('q', 'w', 10) $$, 'nothing can be claimed');
 
 select results_eq(
   $$ select k, (enqueue('q', dedup_key => k)).outcome
@@ -60,15 +61,15 @@ select results_eq(
   'dedup keys are free again, except the running job''s');
 select is(
   (select outcome from enqueue('other', dedup_key => 'ready')), 'existing',
-  'another queue''s key is another key');
+  'other queues keep their keys');
 select is(
   (select ack(job_id, token) from held where payload = '"runs"'), 'acked',
-  'the running job goes its way');
+  'the running job can be acked');
 
 select pause_queue('q');
 select is(purge_queue('q'), 3::bigint, 'a paused queue can be purged');
 select throws_ok($$ select purge_queue('nowhere') $$, 'JQ001', null, 'an unknown queue');
-select throws_ok($$ select purge_queue(null) $$, '22023', null, 'no queue');
+select throws_ok($$ select purge_queue(null) $$, '22023', null, 'a null queue');
 select drop_queue('q');
 select throws_ok($$ select purge_queue('q') $$, 'JQ001', null, 'a dropped queue');
 

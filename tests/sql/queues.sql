@@ -1,13 +1,13 @@
--- create_queue: what it makes, what it leaves alone, what it refuses.
+-- create_queue: defaults, idempotence and validation.
 begin;
 set local search_path = pgq_sql, tap, public;
 select plan(31);
 
-select is(create_queue('emails'), true, 'a new queue is made');
-select is(create_queue('emails', max_attempts => 9), false, 'a second time it is there');
+select is(create_queue('emails'), true, 'a new queue is created');
+select is(create_queue('emails', max_attempts => 9), false, 'a second call returns false');
 select is(
   (select max_attempts from queues where queue = 'emails'), 5,
-  'a queue that is there is left unchanged');
+  'an existing queue is unchanged');
 
 select results_eq(
   $$ select max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
@@ -15,7 +15,7 @@ select results_eq(
      from queues where queue = 'emails' $$,
   $$ values (5, interval '30 s', 'exponential', 2::float8, interval '500 ms', interval '5 min',
        numrange '[0.8,1.2]', null::interval, interval '14 days', true, 1048576) $$,
-  'the defaults are those of the contract');
+  'the defaults are as documented');
 
 select is(
   create_queue('own', max_attempts => 1, visibility_timeout => '1 ms', retry_backoff => 'fixed',
@@ -28,18 +28,18 @@ select results_eq(
      from queues where queue = 'own' $$,
   $$ values (1, interval '1 ms', 'fixed', 1::float8, interval '0', interval '0',
        numrange '[1,1]', interval '1 day', interval '0', false, 1) $$,
-  'the settings given are the settings stored');
+  'the given settings are stored');
 
 select is(create_queue(name), true, format('the name %s is valid', left(name, 20)))
 from unnest(array['a', repeat('x', 100), 'A.b-c_d:e/f9', 'pgq']) name;
 
 select throws_ok(
   format('select create_queue(%L)', name), '22023', null,
-  format('the name %s is refused', coalesce(left(name, 20), 'null')))
+  format('the name %s is rejected', coalesce(left(name, 20), 'null')))
 from unnest(array[null, '', repeat('x', 101), 'a b', 'a''b', 'a"b', 'a%s', 'é', E'a\n', 'pgq.x']) name;
 
 select throws_ok(
-  format('select create_queue(''bad'', %s)', setting), '22023', null, setting || ' is refused')
+  format('select create_queue(''bad'', %s)', setting), '22023', null, setting || ' is rejected')
 from unnest(array[
   'max_attempts => 0',
   'visibility_timeout => ''0''',
@@ -53,8 +53,9 @@ from unnest(array[
 ]) setting;
 select throws_ok(
   $$ select create_queue('bad', options => '{"colour": 1}') $$, 'JQ005', null,
-  'an unknown option is refused');
-select is((select count(*) from queues where queue = 'bad'), 0::bigint, 'nothing was half made');
+  'an unknown option is rejected');
+select is((select count(*) from queues where queue = 'bad'), 0::bigint,
+  'failed calls create no queue');
 
 select * from finish();
 rollback;

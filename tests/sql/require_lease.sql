@@ -1,4 +1,4 @@
--- require_lease: goes on only under a lease that holds.
+-- require_lease: raises an error unless the lease is valid.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
@@ -8,32 +8,35 @@ select job_id as id from enqueue('q') \gset
 
 select throws_ok(
   format('select require_lease(%s, 0)', :id), 'JQ002', 'the lease is lost',
-  'a job that nobody has claimed');
+  'an unclaimed job is rejected');
 select token from claim('q', 'w') \gset
-select lives_ok(format('select require_lease(%s, %s)', :id, :token), 'the claimant may go on');
-select lives_ok(format('select require_lease(%s, %s)', :id, :token), 'it may ask again');
+select lives_ok(format('select require_lease(%s, %s)', :id, :token),
+  'the current token is accepted');
+select lives_ok(format('select require_lease(%s, %s)', :id, :token), 'the call can be repeated');
 select throws_ok(
   format('select require_lease(%s, %s)', :id, :token - 1), 'JQ002', 'the lease is lost',
-  'an older token may not');
+  'an older token is rejected');
 select throws_ok(
   format('select require_lease(%s, %s)', :id, :token + 1), 'JQ002', 'the lease is lost',
-  'nor one that was never given');
+  'a higher token is rejected');
 select set_config('test.ahead', '31 s', true);
 select throws_ok(
   format('select require_lease(%s, %s)', :id, :token), 'JQ002', 'the lease is lost',
-  'nor one whose lease ran out, swept or not');
+  'an expired lease is rejected before any sweep');
 select set_config('test.ahead', '', true);
-select is(ack(:id, :token), 'acked', 'it acks in the same transaction');
+select is(ack(:id, :token), 'acked', 'ack works in the same transaction');
 select throws_ok(
   format('select require_lease(%s, %s)', :id, :token), 'JQ003', 'no such job',
-  'a job that was acked');
-select throws_ok($$ select require_lease(-1, 1) $$, 'JQ003', 'no such job', 'a job that never was');
+  'an acked job is not found');
+select throws_ok($$ select require_lease(-1, 1) $$, 'JQ003', 'no such job',
+  'an unknown id is not found');
 select job_id as id from enqueue('q') \gset
 select token from claim('q', 'w') \gset
 select dead_letter(:id, :token);
 select throws_ok(
-  format('select require_lease(%s, %s)', :id, :token), 'JQ003', 'no such job', 'a dead job');
-select throws_ok(format('select %s', call), '22023', null, call || ' is refused')
+  format('select require_lease(%s, %s)', :id, :token), 'JQ003', 'no such job',
+  'a dead job is not found');
+select throws_ok(format('select %s', call), '22023', null, call || ' is rejected')
 from unnest(array['require_lease(null, 1)', 'require_lease(1, null)']) call;
 
 select * from finish();

@@ -1,81 +1,86 @@
--- schedule: rows that make jobs at their ticks, once for each; what they are, and how they change.
+-- Schedules: one job per tick, changes, pauses and errors.
 begin;
 set local search_path = pgq_sql, tap, public;
 set local timezone = 'America/New_York';
 \ir support/clock.sql
-\ir support/wake.sql
+\ir support/notify.sql
+\ir support/helpers.sql
 select plan(66);
 select create_queue('q'), create_queue('other');
 
--- The clock stands at an instant, but for the milliseconds that a test takes.
+-- Sets the clock, which then keeps running.
 create function pg_temp.at(instant text) returns void language sql as $$
   select set_config('test.ahead', (instant::timestamptz - clock_timestamp())::text, true)
 $$;
--- Which ticks have jobs, in the order of their ids; they go.
+-- Deletes the jobs of a queue and returns their ticks in id order.
 create function pg_temp.ticks(of text default 'q') returns text language sql as $$
   with gone as (
     delete from pgq_sql.job j using pgq_sql.queue q where q.version = j.settings and q.name = of
     returning j.id, j.headers)
   select string_agg(headers ->> 'tick', ' ' order by id) from gone
 $$;
--- What a sweep made.
+-- Sweeps and returns the number of jobs that schedules enqueued.
 create function pg_temp.fired(n int default 1000) returns bigint language sql as
   $$ select count from pgq_sql.sweep(n) where task = 'fired' $$;
 
--- A new schedule waits for its next tick; a call that changes nothing says so.
+-- A new schedule waits for its next tick.
 select pg_temp.at('2030-01-07 12:00:30Z');
-select is(schedule('s', 'q', cron => '*/5 * * * *', payload => '{"a": 1}'), true, 'a new one');
-select is(schedule('s', 'q', cron => '*/5 * * * *', payload => '{"a": 1}'), false, 'the same');
+select is(schedule('s', 'q', cron => '*/5 * * * *', payload => '{"a": 1}'), true,
+  'a new schedule returns true');
+select is(schedule('s', 'q', cron => '*/5 * * * *', payload => '{"a": 1}'), false,
+  'an identical call returns false');
 select is(pg_temp.fired(), 0::bigint, 'nothing is due');
 select is(
   (select (next_run_at, last_run_at, last_job_id, paused)::text from schedules),
   ('2030-01-07 12:05Z'::timestamptz, null::timestamptz, null::bigint, false)::text,
-  'the view tells the next run');
-select is(next_run_at('q'), '2030-01-07 12:05Z', 'so does next_run_at, for who sleeps');
-select is(next_run_at('other'), null, 'not of another queue');
+  'the view shows the next run');
+select is(next_run_at('q'), '2030-01-07 12:05Z', 'next_run_at includes the tick');
+select is(next_run_at('other'), null, 'other queues are not affected');
 
--- The tick has a job, by a claim of the queue.
+-- A claim fires the schedules of its queue.
 select pg_temp.at('2030-01-07 12:05:00.2Z');
-select is_empty($$ select claim('other', 'w') $$, 'claims of another queue do not make it');
-select is(next_run_at('q'), '2030-01-07 12:05Z', 'it is due');
+select is_empty($$ select claim('other', 'w') $$,
+  'a claim of another queue does not fire the tick');
+select is(next_run_at('q'), '2030-01-07 12:05Z', 'the tick is still due');
 select is(
   (select jsonb_build_array(payload, headers, attempt, max_attempts) from claim('q', 'w', 10)),
   '[{"a": 1}, {"schedule": "s", "tick": "2030-01-07T12:05:00Z"}, 1, 5]',
-  'a claim of its queue makes it and takes it; it knows its tick, in UTC');
-select is(pg_temp.fired(), 0::bigint, 'once');
+  'a claim fires the tick and returns its job, with the tick in UTC');
+select is(pg_temp.fired(), 0::bigint, 'the tick fires once');
 select is(
   (select (next_run_at, last_run_at, last_job_id = (select max(id) from job))::text from schedules),
   ('2030-01-07 12:10Z'::timestamptz, '2030-01-07 12:05Z'::timestamptz, true)::text,
-  'the view tells the last run and its job');
+  'the view shows the last run and its job');
 select pg_temp.ticks();
 
--- Made up to 50 ms before it, and due on the instant.
+-- A job may be enqueued up to 50 ms early.
 select pg_temp.at('2030-01-07 12:09:59.96Z');
-select is(pg_temp.fired(), 1::bigint, 'a tick that comes before the next look has its job');
-select is((select run_at from job), '2030-01-07 12:10Z', 'which is due on the instant');
-select is(pg_temp.ticks(), '2030-01-07T12:10:00Z', 'as is its tick');
+select is(pg_temp.fired(), 1::bigint, 'an imminent tick fires');
+select is((select run_at from job), '2030-01-07 12:10Z', 'the job is due exactly at the tick');
+select is(pg_temp.ticks(), '2030-01-07T12:10:00Z', 'the header has the tick');
 select schedule('s', 'q', cron => '10,40 * * * *');
 select is(
-  (select next_run_at from schedules), '2030-01-07 12:40Z', 'new times do not bring it again');
+  (select next_run_at from schedules), '2030-01-07 12:40Z',
+  'a new expression does not repeat the tick');
 
--- Idle consumers are woken.
-select pg_temp.woken();
+-- Notifications.
+select pg_temp.notified();
 select pg_temp.at('2030-01-07 12:40:01Z');
 select pg_temp.fired();
-select is(pg_temp.woken(), 'q', 'a tick wakes idle consumers');
+select is(pg_temp.notified(), 'q', 'a tick notifies idle consumers');
 select schedule('soon', 'other', every => '30 s');
-select is(pg_temp.woken(), 'other', 'so does a new schedule that is due soon');
+select is(pg_temp.notified(), 'other', 'a new schedule that is due soon notifies');
 select schedule('soon', 'other', every => '1 day');
-select is(pg_temp.woken(), '', 'not one that is due much later');
+select is(pg_temp.notified(), '', 'a schedule that is due later does not notify');
 select pg_temp.ticks();
 
--- A clock that is set back brings nothing again.
+-- Setting the clock back repeats no tick.
 select pg_temp.at('2030-01-07 11:00Z');
-select is(pg_temp.fired(), 0::bigint, 'an hour back: nothing');
+select is(pg_temp.fired(), 0::bigint, 'nothing fires an hour earlier');
 select schedule('s', 'q', cron => '*/20 * * * *');
 select is(
   (select next_run_at from schedules where name = 's'), '2030-01-07 13:00Z',
-  'new times go on after the last run, too');
+  'a new expression continues after the last run');
 
 -- All options of a job.
 select pg_temp.at('2030-01-07 13:00:01Z');
@@ -83,7 +88,7 @@ select schedule('s', 'q', every => '1 h', priority => 7, max_attempts => 2,
   visibility_timeout => '1 min', expires_in => '2 min', retry_backoff => 'fixed', retry_factor => 3,
   retry_delay => '1 s', retry_max_delay => '2 s', retry_jitter => '[1,1]',
   group_key => 'g', dedup_key => 'k', headers => '{"trace": 1, "tick": "mine"}', payload => 'null');
-select is(pg_temp.fired(), 1::bigint, 'a tick that was due stays due when all is changed');
+select is(pg_temp.fired(), 1::bigint, 'a due tick survives a change of all options');
 select is(
   (select to_jsonb(j) - '{job_id,enqueued_at,run_at,expires_at,progress,redrives,token}'::text[]
    from jobs j where priority = 7),
@@ -93,93 +98,85 @@ select is(
     "retry_max_delay": "00:00:02", "retry_jitter": "[1,1]", "keep_done": "00:00:00",
     "group_key": "g", "dedup_key": "k", "parent_id": null, "waits_for": null, "payload": null,
     "headers": {"trace": 1, "schedule": "s", "tick": "2030-01-07T13:00:00Z"}}',
-  'its job has every option, and the tick''s own header');
-select is((select expires_at - run_at from jobs where priority = 7), '2 min', 'and its expiry');
+  'the job has every option; the tick header overrides the caller''s');
+select is((select expires_at - run_at from jobs where priority = 7), '2 min',
+  'the job has the expiry');
 select is(
   schedule('s', 'q', every => '60 min', priority => 7, max_attempts => 2,
     visibility_timeout => '60 s', expires_in => '2 min', retry_backoff => 'fixed',
     retry_factor => 3, retry_delay => '1 s', retry_max_delay => '2 s', retry_jitter => '[1.0,1]',
     group_key => 'g', dedup_key => 'k',
     headers => '{"tick": "mine", "trace": 1}', payload => 'null'),
-  false, 'the same in other words is the same');
-select is(schedule('s', 'q', every => '1 h'), true, 'what is left out goes back to its default');
+  false, 'equivalent values are no change');
+select is(schedule('s', 'q', every => '1 h'), true, 'omitting options is a change');
 select is((select (priority, max_attempts, payload)::text from schedules where name = 's'),
-  '(0,,{})', 'so it did');
+  '(0,,{})', 'omitted options return to their defaults');
 select pg_temp.ticks();
 
--- A pause holds, also through a new version; what fell into it was not missed.
-select is(pause_schedule('s'), true, 'paused');
-select is(pause_schedule('s'), false, 'it was already');
+-- A pause survives a change, and ticks during it do not count as missed.
+select is(pause_schedule('s'), true, 'the schedule is paused');
+select is(pause_schedule('s'), false, 'a second pause returns false');
 select pg_temp.at('2030-01-07 15:30Z');
-select is(schedule('s', 'q', every => '2 h', misfire => 'all'), true, 'changed meanwhile');
-select is(pg_temp.fired(), 0::bigint, 'no tick in a pause');
-select is(next_run_at('q'), null, 'nor does anybody wait for one');
-select is((select next_run_at from schedules where name = 's'), null, 'the view knows none');
-select is(resume_schedule('s'), true, 'resumed');
-select is(resume_schedule('s'), false, 'it was already');
-select is(pg_temp.fired(), 0::bigint, 'what fell into the pause does not come');
-select is(next_run_at('q'), '2030-01-07 16:00Z', 'the next tick does');
+select is(schedule('s', 'q', every => '2 h', misfire => 'all'), true,
+  'a paused schedule can be changed');
+select is(pg_temp.fired(), 0::bigint, 'no tick fires during the pause');
+select is(next_run_at('q'), null, 'next_run_at ignores a paused schedule');
+select is((select next_run_at from schedules where name = 's'), null, 'the view shows no next run');
+select is(resume_schedule('s'), true, 'the schedule is resumed');
+select is(resume_schedule('s'), false, 'a second resume returns false');
+select is(pg_temp.fired(), 0::bigint, 'ticks during the pause are dropped');
+select is(next_run_at('q'), '2030-01-07 16:00Z', 'the next tick is scheduled');
 
--- A paused queue has ticks: its jobs wait.
+-- Schedules still fire in a paused queue.
 select pause_queue('q');
 select pg_temp.at('2030-01-07 16:00:01Z');
-select is(next_run_at('q'), null, 'nobody waits for a paused queue');
-select is_empty($$ select claim('q', 'w') $$, 'its claims give nothing');
-select is(pg_temp.ticks(), '2030-01-07T16:00:00Z', 'but make the tick''s job');
+select is(next_run_at('q'), null, 'next_run_at is null for a paused queue');
+select is_empty($$ select claim('q', 'w') $$, 'a claim returns nothing');
+select is(pg_temp.ticks(), '2030-01-07T16:00:00Z', 'the claim still fires the tick');
 select resume_queue('q');
 
--- What goes wrong is written down, and stops no other.
+-- An error is recorded and does not stop other schedules.
 select create_queue('going');
 select schedule('lost', 'going', every => '1 h');
 select schedule('big', 'q', every => '1 h', payload => to_jsonb(repeat('x', 1000)));
 select drop_queue('going');
 select is(
   (select detail from doctor() where finding = 'schedule fails'), 'no such queue: queue "going"',
-  'doctor knows before the tick');
+  'doctor reports a missing queue before the tick');
 select alter_queue('q', max_payload => 500);
 select pg_temp.at('2030-01-07 18:00:01Z');
-select is(pg_temp.fired(), 1::bigint, 'the third has its job');
-select is(pg_temp.ticks(), '2030-01-07T18:00:00Z', 'it has');
+select is(pg_temp.fired(), 1::bigint, 'the valid schedule fires');
+select is(pg_temp.ticks(), '2030-01-07T18:00:00Z', 'its job exists');
 select is(
   (select jsonb_object_agg(name, last_error) from schedules where next_run_at < _now()),
   '{"big": "payload is too large: 1002 bytes as JSON text, queue \"q\" accepts 500",
     "lost": "no such queue: queue \"going\""}',
-  'the others say why not, and wait');
+  'failed schedules record their errors and stay due');
 select set_eq(
   $$ select subject, detail from doctor() where finding = 'schedule fails' $$,
   $$ select format('schedule "%s"', name), last_error
     from schedules where last_error is not null $$,
-  'doctor says so too');
+  'doctor reports the errors');
 select alter_queue('q', reset => '{max_payload}');
 select create_queue('going');
-select is(pg_temp.fired(), 0::bigint, 'it is not tried all the time');
+select is(pg_temp.fired(), 0::bigint, 'a failed tick is not retried immediately');
 select pg_temp.at('2030-01-07 18:01:02Z');
-select is(pg_temp.fired(), 2::bigint, 'but each minute, until it can');
-select is(pg_temp.ticks('going'), '2030-01-07T18:00:00Z', 'a queue that is back has its tick');
-select is_empty($$ select from schedules where last_error is not null $$, 'and all is well');
-select is_empty($$ select from doctor() where finding ~ 'schedule' $$, 'for doctor, too');
+select is(pg_temp.fired(), 2::bigint, 'it is retried after a minute');
+select is(pg_temp.ticks('going'), '2030-01-07T18:00:00Z', 'a recreated queue receives the tick');
+select is_empty($$ select from schedules where last_error is not null $$, 'last_error is cleared');
+select is_empty($$ select from doctor() where finding ~ 'schedule' $$, 'doctor reports nothing');
 select pg_temp.at('2030-01-07 19:03Z');
 select is(
   (select count(*) from doctor() where finding = 'nobody makes the jobs of schedules'), 2::bigint,
-  'doctor tells of ticks that nobody looks after');
+  'doctor reports overdue ticks');
 
--- Removed.
-select is(unschedule('big'), true, 'removed');
-select is(unschedule('big'), false, 'there is none');
-select is(unschedule('lost'), true, 'with its queue there or not');
+-- unschedule.
+select is(unschedule('big'), true, 'a schedule is deleted');
+select is(unschedule('big'), false, 'a second call returns false');
+select is(unschedule('lost'), true, 'a schedule of a recreated queue is deleted');
 
--- Refused.
-create function pg_temp.refused(call text) returns text language plpgsql as $$
-declare
-  detail text;
-begin
-  execute 'select pgq_sql.' || call;
-  return 'accepted';
-exception when others then
-  get stacked diagnostics detail = pg_exception_detail;
-  return concat_ws(' ', sqlstate, concat_ws(': ', sqlerrm, nullif(detail, '')));
-end $$;
-select is(pg_temp.refused(call), told, call)
+-- Invalid arguments.
+select is(pg_temp.error_of('select ' || call), expected, call)
 from (values
   ('schedule(''x'', ''nowhere'', ''@daily'')', 'JQ001 no such queue: queue "nowhere"'),
   ('schedule(''x'', ''q'')', '22023 either cron or every must be given'),
@@ -199,8 +196,8 @@ from (values
   ('pause_schedule(''x'')', '22023 no such schedule: schedule "x"'),
   ('resume_schedule(null)', '22023 no such schedule: schedule ""'),
   ('unschedule(null)', '22023 name must not be null')
-) v (call, told);
-select is((select count(*) from schedules), 2::bigint, 'nothing came of it');
+) v (call, expected);
+select is((select count(*) from schedules), 2::bigint, 'failed calls create no schedule');
 
 select * from finish();
 rollback;

@@ -1,8 +1,8 @@
--- The _many forms: one row per item in input order, and no item stops another.
+-- Batch settlement: one row per item in input order, and items are independent.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(43);
+select plan(44);
 select create_queue('q', max_attempts => 2, retry_delay => '0');
 select enqueue_many('q', array_fill('{}'::jsonb, array[10]));
 
@@ -19,11 +19,11 @@ select results_eq(
   $$ select ordinal, job_id, outcome from (values
        (1::bigint, (pg_temp.ids(2))[1], 'acked'), (2, (pg_temp.ids(1))[1], 'acked'), (3, -1, 'gone')
      ) v (ordinal, job_id, outcome) $$,
-  'ack_many answers in input order');
+  'ack_many returns rows in input order');
 select results_eq(
   $$ select outcome from ack_many(pg_temp.ids(3, 4), array[-1, (pg_temp.tokens(4))[1]]) $$,
   $$ values ('lost'), ('acked') $$,
-  'a stale token does not stop its neighbour');
+  'a stale token does not affect other items');
 select results_eq(
   $$ select outcome from release_many(pg_temp.ids(3, 5), pg_temp.tokens(3, 5),
        delays => array[null, '1 h']::interval[]) $$,
@@ -33,14 +33,15 @@ select results_eq(
        errors => array['e6', 'e5']) $$,
   $$ values ('retried'), ('lost') $$, 'retry_many');
 select is(
-  (select last_error from jobs where job_id = (pg_temp.ids(6))[1]), 'e6', 'each error to its job');
+  (select last_error from jobs where job_id = (pg_temp.ids(6))[1]), 'e6',
+  'each job gets its own error');
 select results_eq(
   $$ select outcome from dead_letter_many(pg_temp.ids(8, 7), pg_temp.tokens(8, 7),
        errors => array[null, 'e7']) $$,
   $$ values ('dead'), ('dead') $$, 'dead_letter_many');
 select results_eq(
   $$ select error from dead_jobs order by job_id $$, $$ values ('e7'), ('failed') $$,
-  'each error to its dead job, null meaning failed');
+  'each dead job gets its own error, by default failed');
 select results_eq(
   $$ select outcome, lease_until is null, lease_until - observed_at
      from heartbeat_many(pg_temp.ids(9) || -1::bigint, pg_temp.tokens(9) || 1::bigint,
@@ -48,7 +49,7 @@ select results_eq(
   $$ values ('extended', false, interval '1 min'), ('gone', true, null) $$, 'heartbeat_many');
 select is_empty($$ select * from ack_many('{}', '{}') $$, 'no items, no rows');
 
--- A job may be named twice, with its token and with another.
+-- A batch may name a job several times, with valid and stale tokens.
 create function pg_temp.one() returns bigint language sql as
   $$ delete from pgq_sql.job; select pgq_sql.enqueue('q');
      select job_id from pgq_sql.claim('q', 'w') $$;
@@ -56,9 +57,9 @@ select results_eq(
   format($$ select ordinal, outcome from %s(array[%2$s, %2$s, %2$s]::bigint[], array[9, 1, 1]) $$,
     name, pg_temp.one()),
   format($$ values (1::bigint, %L), (2, %L), (3, %L) $$, stale, first, second),
-  name || ': the right token does it, once')
+  name || ': only the valid token takes effect')
 from (values
-  -- ack_many ends all that it can before it judges the rest.
+  -- ack_many deletes the valid items before it classifies the rest.
   ('ack_many', 'gone', 'acked', 'gone'),
   ('retry_many', 'lost', 'retried', 'lost'),
   ('release_many', 'lost', 'released', 'lost'),
@@ -66,7 +67,7 @@ from (values
   ('heartbeat_many', 'lost', 'extended', 'extended')
 ) v (name, stale, first, second);
 
--- Who has lost a job changes nothing, also at its last attempt.
+-- A stale item changes nothing, even on the job's last attempt.
 create function pg_temp.stale(name text, max_attempts int, token bigint, ahead text)
 returns text language plpgsql as $$
 declare
@@ -88,7 +89,7 @@ from unnest(array['ack_many', 'retry_many', 'release_many', 'dead_letter_many', 
   generate_series(1, 2) max_attempts,
   (values (9, '0', 'another token'), (1, '1 day', 'too late')) v (token, ahead, why);
 
-select throws_ok(format('select %s', call), '22023', null, call || ' is refused')
+select throws_ok(format('select %s', call), '22023', null, call || ' is rejected')
 from unnest(array[
   'ack_many(null, null)',
   'ack_many(array[1], array[1, 2])',
@@ -100,6 +101,10 @@ from unnest(array[
   'release_many(array[null]::bigint[], array[1])',
   'heartbeat_many(array[1], array[1], array[''-1 s'']::interval[])'
 ]) call;
+
+select throws_ok(
+  $$ select ack_many('{1,2}', '{1}') $$, '22023', 'job_ids has 2 elements but tokens has 1',
+  'the error names both lengths');
 
 select * from finish();
 rollback;

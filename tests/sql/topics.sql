@@ -1,28 +1,17 @@
--- subscribe, unsubscribe, publish, test_routing: a job for each queue that listens to a topic.
+-- subscribe, unsubscribe, publish and test_routing.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-\ir support/wake.sql
+\ir support/notify.sql
+\ir support/helpers.sql
 select plan(127);
 select create_queue('mail'), create_queue('audit', max_attempts => 9, expires_in => '1 h'),
   create_queue('small', max_payload => 60);
 
-create function pg_temp.refusal(call text) returns text language plpgsql as $$
-declare
-  told text;
-begin
-  execute call;
-  return 'not refused';
-exception when others then
-  get stacked diagnostics told = pg_exception_detail;
-  return concat_ws(' ', sqlstate, sqlerrm, nullif(told, ''));
-end
-$$;
-
--- Which patterns a topic matches.
+-- Pattern matching.
 select is(
-  (select count(*) from subscriptions), 0::bigint, 'nobody listens at first');
-create function pg_temp.listens(pattern text, topic text) returns boolean language plpgsql as $$
+  (select count(*) from subscriptions), 0::bigint, 'there are no subscriptions at first');
+create function pg_temp.routes(pattern text, topic text) returns boolean language plpgsql as $$
 declare
   reached boolean;
 begin
@@ -32,7 +21,7 @@ begin
   return reached;
 end
 $$;
-select is(pg_temp.listens(pattern, topic), matches,
+select is(pg_temp.routes(pattern, topic), matches,
   format('%s %s %s', pattern, case when matches then 'matches' else 'does not match' end, topic))
 from (values
   ('orders', 'orders', true),
@@ -69,8 +58,8 @@ from (values
 select is((select count(*) from subscription), 0::bigint, 'unsubscribe leaves nothing');
 
 -- subscribe and unsubscribe.
-select is(subscribe('orders.#', 'mail'), true, 'a new subscription');
-select is(subscribe('orders.#', 'mail'), false, 'is made once');
+select is(subscribe('orders.#', 'mail'), true, 'a new subscription returns true');
+select is(subscribe('orders.#', 'mail'), false, 'a duplicate returns false');
 select subscribe('orders.*.paid', 'mail'), subscribe('#', 'audit'), subscribe('users.*', 'small');
 select results_eq(
   $$ select pattern collate "default", queue collate "default", created_at <= _now()
@@ -81,44 +70,45 @@ select results_eq(
 select results_eq(
   $$ select * from test_routing('orders.eu.paid') $$,
   $$ values ('audit', '#'), ('mail', 'orders.#'), ('mail', 'orders.*.paid') $$,
-  'test_routing tells each pattern that matches');
-select is((select count(*) from jobs), 0::bigint, 'and publishes nothing');
+  'test_routing returns each matching pattern');
+select is((select count(*) from jobs), 0::bigint, 'test_routing enqueues nothing');
 select is(unsubscribe('orders.*', 'mail'), false, 'no such subscription');
-select is(pg_temp.refusal(format('select %s(''#'', ''none'')', call)),
-  'JQ001 no such queue queue "none"', call || ': no such queue')
+select is(pg_temp.error_of(format('select %s(''#'', ''none'')', call)),
+  'JQ001 no such queue: queue "none"', call || ': no such queue')
 from unnest(array['subscribe', 'unsubscribe']) call;
-select matches(pg_temp.refusal(format('select %s(%L, ''mail'')', call, pattern)),
-  '^22023 pattern (is not valid pattern|must not be null)',
-  format('%s: %s is no pattern', call, coalesce(to_json(left(pattern, 20))::text, 'null')))
+select matches(pg_temp.error_of(format('select %s(%L, ''mail'')', call, pattern)),
+  '^22023 pattern (is not valid: pattern|must not be null)',
+  format('%s: %s is an invalid pattern', call, coalesce(to_json(left(pattern, 20))::text, 'null')))
 from unnest(array['subscribe', 'unsubscribe']) call,
   unnest(array['', '.', 'a.', '.a', 'a..b', 'a*', '##', 'a b', 'ä', E'a\n', repeat('a.', 128), null])
     pattern;
 
 -- publish
-select is(publish('orders.eu.paid', '{"order": 7}'), 2::bigint, 'the number of queues');
+select is(publish('orders.eu.paid', '{"order": 7}'), 2::bigint,
+  'publish returns the number of queues');
 select results_eq(
   $$ select queue collate "default", payload, headers, priority, max_attempts, expires_at - run_at
      from jobs order by queue $$,
   $$ values
        ('audit', jsonb '{"order": 7}', jsonb '{"topic": "orders.eu.paid"}', 0, 9, interval '1 h'),
        ('mail', '{"order": 7}', '{"topic": "orders.eu.paid"}', 0, 5, null) $$,
-  'one job each, however many patterns match, with the settings of its queue');
-select is(pg_temp.woken(), 'mail audit', 'their idle consumers are woken');
+  'each queue gets one job, with its own settings');
+select is(pg_temp.notified(), 'mail audit', 'idle consumers are notified');
 select is(
   (select headers from claim('mail', 'w')), '{"topic": "orders.eu.paid"}',
-  'a consumer is told the topic');
+  'the headers contain the topic');
 delete from job;
 
 select is(
   publish('orders', headers => '{"topic": "mine", "trace": 1}') + publish('orders', headers => '{"trace": 1}'),
-  4::bigint, 'headers of the caller''s');
+  4::bigint, 'publish accepts headers');
 select results_eq(
   $$ select headers from jobs where queue = 'mail' order by job_id $$,
   $$ values (jsonb '{"topic": "mine", "trace": 1}'), ('{"topic": "orders", "trace": 1}') $$,
-  'are kept, a topic too');
+  'the caller''s headers are kept, including topic');
 delete from job;
 
-select pg_temp.woken();
+select pg_temp.notified();
 select publish('orders', '1', 7, '1 h', expires_in => '2 h');
 select publish('orders', '2', null, run_at => _now() + interval '3 h');
 select results_eq(
@@ -127,23 +117,25 @@ select results_eq(
      from jobs where queue = 'audit' order by job_id $$,
   $$ values (jsonb '1', 7, 60::numeric, interval '2 h'), ('2', 0, 180, '1 h') $$,
   'priority, delay, run_at and expires_in are as in enqueue');
-select is(pg_temp.woken(), '', 'nobody is woken for what is due later');
+select is(pg_temp.notified(), '', 'a delayed job does not notify');
 select set_config('test.ahead', '61 min', true);
 select is((select payload from claim('mail', 'w')), '1', 'it is claimed when it is due');
 delete from job;
 
 select is(
   publish('orders', '1', group_key => 'g') + publish('orders', '2', group_key => 'g'), 4::bigint,
-  'with a group_key');
+  'publish accepts a group key');
 select results_eq(
   $$ select payload, group_key collate "default" from claim('mail', 'w', 2) $$,
   $$ values (jsonb '1', 'g') $$, 'jobs run in their order in each queue');
 delete from job;
 
 select create_queue('once', policy => 'exclusive'), subscribe('orders', 'once');
-select is(publish('orders', '1') + publish('orders', '2'), 6::bigint, 'a queue with a policy');
+select is(publish('orders', '1') + publish('orders', '2'), 6::bigint,
+  'a queue with a policy is counted');
 select results_eq(
-  $$ select payload from jobs where queue = 'once' $$, $$ values (jsonb '1') $$, 'has its say');
+  $$ select payload from jobs where queue = 'once' $$, $$ values (jsonb '1') $$,
+  'its policy applies');
 select drop_queue('once', true);
 delete from job;
 
@@ -152,17 +144,17 @@ select is(publish('orders'), 2::bigint, 'a paused queue gets its job too');
 select resume_queue('mail');
 delete from job;
 
--- Nobody listens.
+-- No subscribers.
 select unsubscribe('#', 'audit');
-select is(publish('nobody.listens'), 0::bigint, 'no queue: 0');
-select is(pg_temp.refusal($$ select publish('nobody.listens', strict => true) $$),
-  'JQ004 no queue has subscribed to the topic topic "nobody.listens"', 'or an error with strict');
-select is(publish('orders', strict => true), 1::bigint, 'which does nothing where somebody listens');
+select is(publish('nobody.listens'), 0::bigint, 'publish returns 0');
+select is(pg_temp.error_of($$ select publish('nobody.listens', strict => true) $$),
+  'JQ004 no queue has subscribed to the topic: topic "nobody.listens"', 'strict raises JQ004');
+select is(publish('orders', strict => true), 1::bigint, 'strict succeeds with a subscriber');
 delete from job;
 
--- What is refused, whether anybody listens or not.
-select is(left(pg_temp.refusal(format('select publish(%L, %s)', topic, argument)), 5), '22023',
-  format('%s: %s is refused', topic, argument))
+-- Arguments are validated with or without subscribers.
+select is(left(pg_temp.error_of(format('select publish(%L, %s)', topic, argument)), 5), '22023',
+  format('%s: %s is rejected', topic, argument))
 from unnest(array['orders', 'nobody.listens']) topic, unnest(array[
   'null',
   'priority => 40000',
@@ -174,48 +166,49 @@ from unnest(array['orders', 'nobody.listens']) topic, unnest(array[
   'dedup_mode => ''replace''',
   'strict => null'
 ]) argument;
-select matches(pg_temp.refusal(format('select %s(%L)', call, topic)),
-  '^22023 topic (is not valid topic|must not be null)',
-  format('%s: %s is no topic', call, coalesce(to_json(left(topic, 20))::text, 'null')))
+select matches(pg_temp.error_of(format('select %s(%L)', call, topic)),
+  '^22023 topic (is not valid: topic|must not be null)',
+  format('%s: %s is an invalid topic', call, coalesce(to_json(left(topic, 20))::text, 'null')))
 from unnest(array['publish', 'test_routing']) call,
   unnest(array['', 'a.', 'a..b', '*', 'a.#', 'a b', repeat('a.', 128), null]) topic;
-select is(pg_temp.refusal($$ select publish('orders', options => '{"x": 1}') $$),
-  'JQ005 unknown option option "x"', 'an unknown option');
+select is(pg_temp.error_of($$ select publish('orders', options => '{"x": 1}') $$),
+  'JQ005 unknown option: option "x"', 'an unknown option');
 
 select subscribe('users.*', 'mail');
 select last_value as ids from job_id_seq \gset
 select is(
-  pg_temp.refusal($$ select publish('users.new', to_jsonb(repeat('x', 60))) $$),
-  'JQ007 payload is too large 62 bytes as JSON text, queue "small" accepts 60',
-  'a payload that one of the queues does not take');
-select is((select last_value from job_id_seq), :ids::bigint, 'is refused before anything is done');
+  pg_temp.error_of($$ select publish('users.new', to_jsonb(repeat('x', 60))) $$),
+  'JQ007 payload is too large: 62 bytes as JSON text, queue "small" accepts 60',
+  'the smallest max_payload applies');
+select is((select last_value from job_id_seq), :ids::bigint, 'the rejected call consumes no id');
 
 -- Dedup keys.
-select is(publish('users.new', '1', dedup_key => 'k'), 2::bigint, 'with a key');
+select is(publish('users.new', '1', dedup_key => 'k'), 2::bigint, 'publish accepts a dedup key');
 select is(publish('users.new', '2', dedup_key => 'k'), 2::bigint,
-  'queues whose job has the key already are counted');
+  'queues that hold the key are counted');
 select cancel(job_id) from jobs where queue = 'mail';
 select is(publish('users.new', '3', 5, dedup_key => 'k', expires_in => '1 h'), 2::bigint,
-  'the key counts in each queue for itself');
+  'the key applies per queue');
 select results_eq(
   $$ select queue collate "default", payload, priority, dedup_key collate "default", headers,
        expires_at - run_at
      from jobs order by queue $$,
   $$ values ('mail', jsonb '3', 5, 'k', jsonb '{"topic": "users.new"}', interval '1 h'),
        ('small', '1', 0, 'k', '{"topic": "users.new"}', null) $$,
-  'as if enqueued in each');
+  'only the queue with a free key gets the job');
 select publish('users.new', '4', dedup_key => 'k', dedup_mode => 'replace');
 select results_eq(
-  $$ select distinct payload from jobs $$, $$ values (jsonb '4') $$, 'replace replaces in each');
+  $$ select distinct payload from jobs $$, $$ values (jsonb '4') $$,
+  'replace applies in each queue');
 delete from job;
 
--- A queue that is dropped.
+-- Dropped queues.
 select is(drop_queue('small'), 0::bigint, 'a queue that has subscribed can be dropped');
-select is(publish('users.new'), 1::bigint, 'and is reached no more');
+select is(publish('users.new'), 1::bigint, 'it receives no more jobs');
 select drop_queue('mail', force => true);
 select create_queue('mail');
-select is((select count(*) from subscription), 0::bigint, 'its subscriptions go with it');
-select is(publish('users.new'), 0::bigint, 'another one of that name begins without');
+select is((select count(*) from subscription), 0::bigint, 'its subscriptions are deleted');
+select is(publish('users.new'), 0::bigint, 'a recreated queue has no subscriptions');
 
 select * from finish();
 rollback;

@@ -1,5 +1,5 @@
 -- A clock that a test can set forward: select set_config('test.ahead', '31 s', true);
--- It goes with the test's transaction, and is never installed.
+-- The test's rollback restores the real clock.
 create or replace function pgq_sql._now()
 returns timestamptz
 language plpgsql
