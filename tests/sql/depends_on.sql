@@ -140,10 +140,10 @@ select is(pg_temp.states(), 'p:waiting a:ready b:waiting',
   'a child may depend on an older sibling');
 select throws_ok(
   $$ select enqueue('q', parent_id => pg_temp.id('p'), depends_on => pg_temp.ids('p')) $$, 'JQ004',
-  'the jobs could come to wait for each other', 'a child may not depend on its parent');
+  'depends_on could create a dependency cycle', 'a child may not depend on its parent');
 select throws_ok(
   $$ select enqueue('q', parent_id => pg_temp.id('a'), depends_on => pg_temp.ids('b')) $$, 'JQ004',
-  'the jobs could come to wait for each other',
+  'depends_on could create a dependency cycle',
   'a child may not depend on its parent''s newer sibling');
 select pg_temp.put('x');
 select throws_ok(
@@ -206,7 +206,7 @@ select pg_temp.settle('ack', 'g');
 
 -- Invalid arguments.
 select throws_ok(
-  $$ select enqueue('q', depends_on => '{1}') $$, 'JQ003', 'no such live job to depend on',
+  $$ select enqueue('q', depends_on => '{1}') $$, 'JQ003', 'depends_on contains a job that is not live',
   'an ended dependency is rejected');
 select throws_ok($$ select enqueue('q', depends_on => '{null}') $$, '22023', null,
   'a null id is rejected');

@@ -1,7 +1,7 @@
 -- max_running and rate_limit.
 begin;
 set local search_path = pgq_sql, tap, public;
-\ir support/clock.sql
+\ir support/frozen_clock.sql
 select plan(32);
 
 create function pg_temp.take(queue text, n integer default 100)

@@ -2,13 +2,10 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 set local timezone = 'UTC';
-\ir support/clock.sql
+\ir support/frozen_clock.sql
 select plan(30);
 select create_queue('q');
 
-create function pg_temp.at(instant text) returns void language sql as $$
-  select set_config('test.ahead', (instant::timestamptz - clock_timestamp())::text, true)
-$$;
 -- Sweeps, then deletes all jobs and returns their ticks in id order.
 create function pg_temp.swept(n int default 1000) returns text language plpgsql as $$
 declare

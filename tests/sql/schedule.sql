@@ -2,16 +2,12 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 set local timezone = 'America/New_York';
-\ir support/clock.sql
+\ir support/frozen_clock.sql
 \ir support/notify.sql
 \ir support/helpers.sql
 select plan(66);
 select create_queue('q'), create_queue('other');
 
--- Sets the clock, which then keeps running.
-create function pg_temp.at(instant text) returns void language sql as $$
-  select set_config('test.ahead', (instant::timestamptz - clock_timestamp())::text, true)
-$$;
 -- Deletes the jobs of a queue and returns their ticks in id order.
 create function pg_temp.ticks(of text default 'q') returns text language sql as $$
   with gone as (

@@ -67,12 +67,12 @@ select is(pg_temp.settle('ack', 'p'), 'acked', 'the parent is acked');
 select is_empty('table link', 'no links remain');
 select is(pg_temp.states(), 'b:dead', 'the dead child remains');
 select throws_ok(
-  $$ select redrive(array[pg_temp.id('b')]) $$, 'JQ003', 'no such live job to be the parent',
+  $$ select redrive(array[pg_temp.id('b')]) $$, 'JQ003', 'parent_id is not a live job',
   'a child cannot be redriven without its parent');
 select is_empty($$ select redrive(queue => 'r') $$, 'redrive of the queue skips it');
 select is(discard_dead(queue => 'r'), 1::bigint, 'it can be discarded');
 select throws_ok(
-  $$ select enqueue('q', parent_id => 1) $$, 'JQ003', 'no such live job to be the parent',
+  $$ select enqueue('q', parent_id => 1) $$, 'JQ003', 'parent_id is not a live job',
   'a parent must be live');
 
 -- A handler adds children to its own job.
