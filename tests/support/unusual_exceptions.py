@@ -249,10 +249,12 @@ for title, told in {
 }.items():
     for name in ("__name__", "__qualname__", "__module__"):
         made = of_class({"__getattribute__": names(name, told)})
-        CASES[f"{name} {title}"] = Case(raising(made), ("odd",))
+        unreadable = title == "raises" and name != "__name__"
+        CASES[f"{name} {title}"] = Case(raising(made), ("unavailable" if unreadable else "odd",))
 for name in ("__getattribute__", "__eq__", "__hash__", "__repr__", "__subclasscheck__"):
     CASES[f"metaclass {name}"] = Case(
-        raising(of_class({name: failing(ValueError("odd"))})), ("odd",)
+        raising(of_class({name: failing(ValueError("odd"))})),
+        ("unavailable" if name == "__getattribute__" else "odd",),
     )
 
 

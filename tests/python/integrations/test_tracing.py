@@ -173,6 +173,13 @@ odd = st.none() | st.integers() | st.lists(st.integers()) | st.dictionaries(st.t
 keys = st.sampled_from(["traceparent", "tracestate", "baggage"])
 
 
+@pytest.mark.parametrize("value", ["", "00-x-y-z", None, 7, [1], {"a": "b"}])
+def test_invalid(value):
+    headers = dict.fromkeys(["traceparent", "tracestate", "baggage"], value)
+    assert tracing._span_context(tracing._extract_context(headers)) is None
+
+
+@pytest.mark.slow
 @settings(derandomize=True, deadline=None)
 @given(st.dictionaries(keys, texts | st.just(VALID) | odd))
 def test_no_headers_break_a_job(headers):

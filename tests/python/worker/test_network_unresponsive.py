@@ -281,7 +281,8 @@ class TestStop:
             conn.execute("select pg_sleep(1)")
 
     @async_in_lab
-    def test_while_an_ack_hangs(self, client, proxy, kind):
+    def test_while_an_ack_hangs(self, client, proxy, kind, set_call_timeout):
+        set_call_timeout(0.5)
         client.enqueue("q")
         trap = proxy.trap("ack_many", carried_out=False, then="deaf", times=1000)
         work = Work()

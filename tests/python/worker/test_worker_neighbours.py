@@ -155,7 +155,7 @@ class TestQueues:
         monkeypatch.setattr(RoundTrip, "run", watched)
         client.enqueue_many("q", list(range(400)))
         record = Record()
-        worker = Worker(client, {"q": record, "no": record}, poll_interval=timedelta(seconds=0.05))
+        worker = Worker(client, {"q": record, "no": record}, poll_interval=SECOND / 2)
         with running(worker):
             wait_until(lambda: worker.report.acked == 400, PATIENCE)
         # One by one would be 2,000 calls.

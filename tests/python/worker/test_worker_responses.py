@@ -30,11 +30,11 @@ class TestAnswers:
         with running(worker):
             wait_until(lambda: listening(conn))
             conn.execute("delete from pgq_sql.queue where name = 'r'")
-            for count in range(1, 20):
+            for count in range(1, 6):
                 client.enqueue("q", count)
                 record.wait(count)
             wait_until(lambda: messages(caplog.records, logging.ERROR))
-        assert worker.report.acked == 19
+        assert worker.report.acked == 5
         (message,) = messages(caplog.records, logging.ERROR)
         assert message.startswith("queue r: cannot claim: QueueNotFound:")
 

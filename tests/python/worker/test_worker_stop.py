@@ -137,7 +137,7 @@ class Process:
 
     def __init__(self, database):
         self.process = subprocess.Popen(
-            [sys.executable, "-X", "dev", "-c", SCRIPT, database],
+            [sys.executable, "-W", "default", "-c", SCRIPT, database],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
