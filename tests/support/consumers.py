@@ -13,7 +13,7 @@ ERRORS = "select last_error from pgq_sql.all_jobs order by job_id"
 
 
 def run_async(database: str, handlers: dict[str, Any], **options: Any) -> Report:
-    """One run of an AsyncWorker until nothing is left."""
+    """Run an AsyncWorker until it is idle."""
 
     async def main() -> Report:
         async with AsyncClient(database) as client:

@@ -1,4 +1,4 @@
-"""Running either kind of worker at the end of a line that is not to be relied on."""
+"""Runs a sync or async worker, usually through the fault-injecting proxy."""
 
 from __future__ import annotations
 
@@ -40,10 +40,9 @@ async_in_lab = pytest.mark.parametrize(
 
 
 class Work:
-    """The handler of either worker: notes its jobs, waits while it may not go on, does its work.
+    """A handler for either worker that records its job, waits for `go`, and calls `act`.
 
-    With `transaction` that is a row of `effects`, in one transaction with the ack; `act` is called
-    in any case, and may raise.
+    With `transaction`, it inserts a row into `effects` in the job's transaction before `act`.
     """
 
     def __init__(
@@ -55,7 +54,7 @@ class Work:
         self.go.set()
         self.jobs: list[AnyJob] = []
         self.lost: list[AnyJob] = []
-        """Those that it was told were lost, while it waited."""
+        """The jobs that were lost or cancelled while waiting for `go`."""
 
     def sync(self, job: RunningJob) -> object:
         self.jobs.append(job)
@@ -83,17 +82,17 @@ class Work:
 
     @property
     def runs(self) -> Counter[int]:
-        """How often each job was run."""
+        """The number of calls by job id."""
         return Counter(job.job_id for job in self.jobs)
 
     def wait(self, count: int) -> None:
-        """Until it was called so often."""
+        """Wait until the handler has been called `count` times."""
         wait_until(lambda: len(self.jobs) >= count, PATIENCE, message=f"{count} runs")
 
 
 @dataclass
 class RunningWorker:
-    """A worker in a thread of its own."""
+    """A worker running in a background thread."""
 
     worker: Worker | AsyncWorker
     end: Future[Report]
@@ -103,7 +102,7 @@ class RunningWorker:
         return self.worker.report
 
     def wait(self, **counts: int) -> None:
-        """Until its report says so."""
+        """Wait until the report reaches the given counts."""
         wait_until(
             lambda: all(getattr(self.report, name) >= count for name, count in counts.items()),
             PATIENCE,
@@ -115,9 +114,9 @@ class RunningWorker:
 def at_work(
     kind: str, dsn: str, work: Work, *, timeout: timedelta | None = None, **options: Any
 ) -> Iterator[RunningWorker]:
-    """Run a worker of that kind on the queue q; in the end stop it, and raise what it raised.
+    """Run a "sync" or "async" worker on queue q, with `timeout` as the handler timeout.
 
-    `timeout` is the handler's.
+    On exit, stop the worker and re-raise its exception, if any.
     """
     made: Future[Worker | AsyncWorker] = Future()
 
@@ -147,12 +146,12 @@ def at_work(
 
 @contextmanager
 def restoring(proxy: Proxy) -> Iterator[None]:
-    """In the end make the line good again, so that the worker can end, whatever holds it up."""
+    """On exit, clear all faults and cut hanging connections so that the worker can stop."""
     try:
         yield
     finally:
         proxy.disarm()
-        proxy.hear()
+        proxy.restore()
         proxy.cut()
 
 
@@ -162,7 +161,7 @@ def all_done(conn: Connection) -> None:
 
 
 def effects(conn: Connection) -> Counter[int]:
-    """How often each job had its effect."""
+    """Return the number of rows in `effects` by job id."""
     return Counter(int(str(job_id)) for (job_id,) in _rows(conn, "select * from effects"))
 
 

@@ -1,8 +1,7 @@
-"""A proxy in front of PostgreSQL that does to connections what networks do.
+"""A TCP proxy that injects network faults between a client and PostgreSQL.
 
-It stands between a client and the server, in a thread of its own, and knows enough of the
-protocol to act on a chosen statement: before the server sees it, or when the server has carried
-it out and the client doesn't know yet.
+It runs in its own thread and parses enough of the protocol to fail a chosen statement, either
+before the server receives it or before the client receives the response.
 """
 
 from __future__ import annotations
@@ -21,41 +20,41 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 T = TypeVar("T")
 
-PATIENCE = 20.0
+TIMEOUT = 20.0
 RESET_ON_CLOSE = struct.pack("ii", 1, 0)
-LEAST_OF_SERVER = {"sslmode": "disable", "gssencmode": "disable"}
-"""Encrypted, it could not be read."""
+NO_ENCRYPTION = {"sslmode": "disable", "gssencmode": "disable"}
+"""The proxy can parse only unencrypted traffic."""
 
 
 @dataclass(eq=False)
 class Trap:
-    """What is to happen to a connection on which a statement with `text` is sent.
+    """A fault to inject when a client sends a statement that contains `text`.
 
-    Not `carried_out`: the server never sees the statement. Otherwise it does, and has committed
-    unless a transaction block is open; but nothing of its answer comes through.
+    With `carried_out`, the server runs the statement, and commits it unless a transaction block is
+    open, but the response is dropped. Otherwise the server never receives the statement.
     """
 
     text: bytes
     carried_out: bool
-    then: Literal["reset", "end", "deaf"]
+    then: Literal["reset", "end", "blackhole"]
     times: int
-    sprung: threading.Semaphore = field(default_factory=lambda: threading.Semaphore(0))
+    triggered: threading.Semaphore = field(default_factory=lambda: threading.Semaphore(0))
 
     def wait(self) -> None:
-        """Until it has sprung, once more than was waited for already."""
-        if not self.sprung.acquire(timeout=PATIENCE):
-            raise AssertionError(f"nobody fell into the trap for {self.text.decode()}")
+        """Wait for the trap to trigger. Each call consumes one trigger."""
+        if not self.triggered.acquire(timeout=TIMEOUT):
+            raise AssertionError(f"no statement triggered the trap for {self.text.decode()}")
 
 
 class Messages:
-    """Cuts a stream into the messages of the protocol."""
+    """Splits a byte stream into protocol messages."""
 
     def __init__(self, *, typed: bool) -> None:
-        self._typed = typed  # a client's first message bears no type
+        self._typed = typed  # the startup message has no type byte
         self._bytes = bytearray()
 
     def feed(self, data: bytes) -> Iterator[bytes]:
-        """The messages that are complete now, each with its type and its length."""
+        """Add `data` and yield each complete message, including its header."""
         self._bytes += data
         while True:
             at = 1 if self._typed else 0
@@ -69,7 +68,7 @@ class Messages:
 
 
 class Link:
-    """A client's connection to the proxy, and the proxy's to the server for it."""
+    """A client connection and the corresponding server connection."""
 
     def __init__(
         self, proxy: Proxy, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
@@ -78,55 +77,54 @@ class Link:
         self._reader, self._writer = reader, writer
         self._server: asyncio.StreamWriter | None = None
         self.seen: Counter[bytes] = Counter()
-        self.holed = False
-        """Something was swallowed: what came after it would make no sense to anybody."""
+        self.dropping = False
+        """Data has been dropped, so the rest of the stream must be dropped too."""
         self._prepared: dict[bytes, bytes] = {}
-        # Each Query and each Sync ends a request; so does the start of the session. The server
-        # answers each with one ReadyForQuery.
-        self._asked = self._answered = 0
+        # The server sends one ReadyForQuery for the startup message and for each Query or Sync.
+        self._requests = self._responses = 0
         self._trap: Trap | None = None
         self._trapped_at = 0
 
     async def run(self) -> None:
-        """Until one of the two ends it."""
+        """Forward traffic until either side closes its connection."""
         try:
-            if self._proxy._over:
+            if self._proxy._closed:
                 return
-            if self.deaf:
+            if self.blackholed:
                 while await self._reader.read(65536):
                     pass
                 return
             reader, self._server = await self._proxy._connect()
-            ways = [
-                asyncio.ensure_future(self._upward(self._server)),
-                asyncio.ensure_future(self._downward(reader)),
+            pumps = [
+                asyncio.ensure_future(self._to_server(self._server)),
+                asyncio.ensure_future(self._to_client(reader)),
             ]
             try:
-                await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
+                await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)
             finally:
-                for way in ways:
-                    way.cancel()
-                ends = await asyncio.gather(*ways, return_exceptions=True)
-            for end in ends:
-                # A connection that broke is what this is for; anything else is a fault of its own.
-                if isinstance(end, Exception) and not isinstance(end, OSError):
-                    raise end
+                for pump in pumps:
+                    pump.cancel()
+                results = await asyncio.gather(*pumps, return_exceptions=True)
+            for result in results:
+                # Connection errors are expected. Any other error is a bug in the proxy.
+                if isinstance(result, Exception) and not isinstance(result, OSError):
+                    raise result
         except OSError:
-            pass  # nobody there
+            pass  # the peer is unreachable
         finally:
             self.cut(reset=False)
             with suppress(OSError):
                 await self._writer.wait_closed()
 
     @property
-    def deaf(self) -> bool:
-        """Whether nothing comes through, in either direction."""
-        if self._proxy._deaf:
-            self.holed = True
-        return self.holed
+    def blackholed(self) -> bool:
+        """Whether traffic is dropped in both directions."""
+        if self._proxy._blackholed:
+            self.dropping = True
+        return self.dropping
 
     def cut(self, *, reset: bool) -> None:
-        """End both connections: the client gets a RST, or a FIN."""
+        """Close both connections, sending the client RST if `reset` is set and FIN otherwise."""
         if reset:
             with suppress(OSError):
                 self._writer.get_extra_info("socket").setsockopt(
@@ -138,46 +136,46 @@ class Link:
         if self._server is not None:
             self._server.close()
 
-    async def _upward(self, server: asyncio.StreamWriter) -> None:
+    async def _to_server(self, server: asyncio.StreamWriter) -> None:
         messages = Messages(typed=False)
         while data := await self._reader.read(65536):
             await asyncio.sleep(self._proxy.delays[0])
             for message in messages.feed(data):
-                if self._may_go_up(message):
+                if self._allow_request(message):
                     server.write(message)
             await server.drain()
 
-    async def _downward(self, reader: asyncio.StreamReader) -> None:
+    async def _to_client(self, reader: asyncio.StreamReader) -> None:
         messages = Messages(typed=True)
         while data := await reader.read(65536):
             await asyncio.sleep(self._proxy.delays[1])
             for message in messages.feed(data):
-                if not self.deaf and self._may_go_down(message):
+                if not self.blackholed and self._allow_response(message):
                     self._writer.write(message)
             await self._writer.drain()
-        if self.deaf:  # then the client doesn't hear the end either
+        if self.blackholed:  # hide the server's disconnect too
             await asyncio.Event().wait()
 
-    def _may_go_up(self, message: bytes) -> bool:
+    def _allow_request(self, message: bytes) -> bool:
         text = self._statement(message)
         if text is not None:
             self.seen[text] += 1
-        if self.deaf:
+        if self.blackholed:
             return False
         if text is not None:
             trap = self._proxy._trap(text)
             if trap is not None:
                 if not trap.carried_out:
-                    self._spring(trap)
+                    self._trigger(trap)
                     return False
-                self._trap, self._trapped_at = trap, self._asked
-        if self._asked == 0 or message[:1] in b"QS":
-            self._asked += 1
+                self._trap, self._trapped_at = trap, self._requests
+        if self._requests == 0 or message[:1] in b"QS":
+            self._requests += 1
         return True
 
     def _statement(self, message: bytes) -> bytes | None:
-        """The SQL that this message wants executed."""
-        if self._asked == 0:
+        """Return the SQL that the message executes, if any."""
+        if self._requests == 0:
             return None
         kind, body = message[:1], message[5:]
         if kind == b"P":
@@ -188,27 +186,27 @@ class Link:
             return self._prepared.get(name)
         return body[:-1] if kind == b"Q" else None
 
-    def _may_go_down(self, message: bytes) -> bool:
+    def _allow_response(self, message: bytes) -> bool:
         trap = self._trap
-        trapped = trap is not None and self._answered >= self._trapped_at
+        trapped = trap is not None and self._responses >= self._trapped_at
         if message[:1] == b"Z":
-            self._answered += 1
+            self._responses += 1
             if trap is not None and trapped:
                 self._trap = None
-                self._spring(trap)
+                self._trigger(trap)
         return not trapped
 
-    def _spring(self, trap: Trap) -> None:
-        if trap.then == "deaf":
-            self.holed = True
+    def _trigger(self, trap: Trap) -> None:
+        if trap.then == "blackhole":
+            self.dropping = True
         else:
             self.cut(reset=trap.then == "reset")
-            self.holed = True  # what is on its way goes nowhere
-        trap.sprung.release()
+            self.dropping = True  # drop the data in flight
+        trap.triggered.release()
 
 
 class Proxy:
-    """Listens on a port of this machine; `dsn` leads through it to the server."""
+    """Listens on a local port and forwards connections to the server."""
 
     def __init__(self, dsn: str) -> None:
         given = conninfo_to_dict(dsn)
@@ -221,10 +219,10 @@ class Proxy:
         self._links: set[Link] = set()
         self._past: Counter[bytes] = Counter()
         self._traps: list[Trap] = []
-        self._deaf = self._over = False
-        self._faults: list[BaseException] = []
+        self._blackholed = self._closed = False
+        self._errors: list[BaseException] = []
         self.delays = 0.0, 0.0
-        """Seconds that what is sent takes to the server, and what it answers to the client."""
+        """The added latency in seconds, towards the server and towards the client."""
 
     def __enter__(self) -> Self:
         self._thread.start()
@@ -233,48 +231,48 @@ class Proxy:
 
     def __exit__(self, *_: object) -> None:
         async def end() -> None:
-            # Not cancelled: a task that has not begun would leave its connection open.
-            self._over = True
+            # Do not cancel the tasks: one that has not started would leak its connection.
+            self._closed = True
             while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
                 for link in self._links:
-                    link.cut(reset=True)  # without waiting for a client that reads nothing
+                    link.cut(reset=True)  # do not wait for the client to read
                 await asyncio.wait(tasks, timeout=0.05)
 
         self.refuse()
-        self._do(end())
+        self._run_in_loop(end())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
-        if self._faults:
-            raise self._faults[0]
+        if self._errors:
+            raise self._errors[0]
 
     def to(self, **options: str | int) -> str:
-        """The connection string of the way through the proxy."""
-        own: dict[str, Any] = {"host": "127.0.0.1", "port": self._own_port, **LEAST_OF_SERVER}
+        """Return a connection string for the proxy, with additional options."""
+        own: dict[str, Any] = {"host": "127.0.0.1", "port": self._own_port, **NO_ENCRYPTION}
         return make_conninfo(self._target, **own, **options)
 
     @property
     def dsn(self) -> str:
-        """The same without any options."""
+        """The connection string for the proxy."""
         return self.to()
 
-    # What networks do
+    # Faults
 
     def cut(self, having: str = "", *, reset: bool = True) -> int:
-        """Cut the connections on which such a statement was sent; the answer is how many."""
+        """Close the connections that have sent SQL containing `having`; return their number."""
         return self._each(having, lambda link: link.cut(reset=reset))
 
-    def deafen(self, having: str = "") -> int:
-        """Let nothing more through on such connections, in either direction, and keep them open."""
-        return self._each(having, lambda link: setattr(link, "holed", True))
+    def blackhole(self, having: str = "") -> int:
+        """Like `cut`, but keep the connections open and drop their traffic."""
+        return self._each(having, lambda link: setattr(link, "dropping", True))
 
-    def go_deaf(self) -> None:
-        """Let nothing through on any connection; accept new ones, which get no answer."""
-        self._deaf = True
+    def blackhole_all(self) -> None:
+        """Drop the traffic of all current and new connections."""
+        self._blackholed = True
 
-    def hear(self) -> None:
-        """Let new connections through again. Those that missed something are lost for ever."""
-        self._deaf = False
+    def restore(self) -> None:
+        """Undo `blackhole_all`. Connections that have lost data stay unresponsive."""
+        self._blackholed = False
 
     def refuse(self) -> None:
         """Refuse new connections."""
@@ -282,15 +280,15 @@ class Proxy:
         async def close() -> None:
             if self._listening is None:
                 return
-            # A server that is closed between the accepting of a connection and its first step
-            # leaves it open, with nobody to close it: asyncio before Python 3.12.
+            # Stop accepting first. Before Python 3.12, asyncio leaks a connection if the server
+            # closes between accepting it and starting its task.
             for listening in self._listening.sockets:
                 self._loop.remove_reader(listening.fileno())
             await asyncio.sleep(0)
             self._listening.close()
             self._listening = None
 
-        self._do(close())
+        self._run_in_loop(close())
 
     def accept(self) -> None:
         """Accept new connections, on the same port as before."""
@@ -303,48 +301,48 @@ class Proxy:
             )
             self._own_port = self._listening.sockets[0].getsockname()[1]
 
-        self._do(listen())
+        self._run_in_loop(listen())
 
     def trap(
         self,
         text: str,
         *,
         carried_out: bool,
-        then: Literal["reset", "end", "deaf"] = "reset",
+        then: Literal["reset", "end", "blackhole"] = "reset",
         times: int = 1,
     ) -> Trap:
-        """Let something happen to the connection on which such a statement is sent next."""
+        """Inject a fault into the next `times` statements that contain `text`."""
         trap = Trap(text.encode(), carried_out, then, times)
         self._traps.append(trap)
         return trap
 
     def disarm(self) -> None:
-        """Forget the traps that haven't sprung."""
+        """Remove all traps."""
         self._traps.clear()
 
     def count(self, text: str) -> int:
-        """How often such a statement has been sent."""
+        """Return the number of statements sent that contain `text`."""
 
         async def add_up() -> int:
             seen = sum((link.seen for link in self._links), self._past)
             return sum(times for sent, times in seen.items() if text.encode() in sent)
 
-        return self._do(add_up())
+        return self._run_in_loop(add_up())
 
     @property
     def connections(self) -> int:
-        """How many are open."""
+        """The number of open connections."""
         return len(self._links)
 
-    # In the loop
+    # Internals
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         link = Link(self, reader, writer)
         self._links.add(link)
         try:
             await link.run()
-        except Exception as fault:
-            self._faults.append(fault)
+        except Exception as error:
+            self._errors.append(error)
         finally:
             self._links.discard(link)
             self._past += link.seen
@@ -371,7 +369,7 @@ class Proxy:
                 act(link)
             return len(chosen)
 
-        return self._do(do())
+        return self._run_in_loop(do())
 
-    def _do(self, work: Coroutine[Any, Any, T]) -> T:
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result(PATIENCE)
+    def _run_in_loop(self, work: Coroutine[Any, Any, T]) -> T:
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result(TIMEOUT)

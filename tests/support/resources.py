@@ -6,19 +6,19 @@ import os
 import threading
 from contextlib import suppress
 
-# Whatever is waited for comes in far less, also on a machine that does much else.
+# A timeout, in seconds, that is generous even on a loaded machine.
 PATIENCE = 60.0
 
 
 def files() -> dict[int, str]:
-    """What this process has open."""
+    """Return the target of each open file descriptor."""
     found = {}
     for name in os.listdir("/dev/fd"):
-        with suppress(OSError):  # the folder itself, which listing it opened
+        with suppress(OSError):  # the descriptor that listdir used is already closed
             found[int(name)] = os.readlink(f"/dev/fd/{name}")
     return found
 
 
 def threads() -> list[str]:
-    """The threads of workers."""
+    """Return the names of the running worker threads."""
     return [thread.name for thread in threading.enumerate() if thread.name.startswith("pgq-")]

@@ -1,7 +1,4 @@
-"""Exceptions that no handler should raise, and that some handler will, with `odd_raisers` 300.
-
-A case raises one. It names what the kept text must say, where that can be had at all.
-"""
+"""Exceptions that are hard to format or store. `unusual_raisers` adds more cases."""
 
 from __future__ import annotations
 
@@ -26,7 +23,7 @@ import pytest
 
 from pgq_sql import Closed, DeadLetter, InvalidState, JobNotFound, LeaseLost, Retry, Snooze
 
-Ends = Literal["retry", "dead_letter", "release", "any"]
+Verb = Literal["retry", "dead_letter", "release", "any"]
 
 Act = TypeVar("Act", bound=Callable[[], object])
 
@@ -36,23 +33,23 @@ HOUR = timedelta(hours=1)
 
 @dataclass(frozen=True)
 class Case:
-    """What a handler does, and what must come of it."""
+    """A handler body, the strings that its stored error must contain, and the expected verb."""
 
     act: Callable[[], object]
     expected_text: tuple[str, ...]
-    ends: Ends = "retry"
+    verb: Verb = "retry"
 
 
 CASES: dict[str, Case] = {}
 
 
-def case(*expected_text: str, ends: Ends = "retry") -> Callable[[Act], Act]:
-    """Make a case of a function."""
+def case(*expected_text: str, verb: Verb = "retry") -> Callable[[Act], Act]:
+    """Register the decorated function as a case."""
 
     def add(act: Act) -> Act:
         name = act.__name__.strip("_")
         assert name not in CASES
-        CASES[name] = Case(act, expected_text, ends)
+        CASES[name] = Case(act, expected_text, verb)
         return act
 
     return add
@@ -65,7 +62,7 @@ def raising(error: BaseException) -> Callable[[], object]:
     return act
 
 
-# Texts, each as the message of several types
+# Unusual messages in several exception types
 
 TEXTS = {
     "plain": "plain",
@@ -98,11 +95,11 @@ TYPES: dict[str, tuple[Callable[[str], BaseException], str, Any]] = {
     "Retry": (lambda text: Retry(HOUR, text), "", "retry"),
     "DeadLetter": (DeadLetter, "", "dead_letter"),
 }
-for kind, (make, expected_text, ends) in TYPES.items():
+for kind, (make, expected_text, verb) in TYPES.items():
     for title, text in TEXTS.items():
-        CASES[f"{kind} of {title}"] = Case(raising(make(text)), (expected_text,), ends)
+        CASES[f"{kind} of {title}"] = Case(raising(make(text)), (expected_text,), verb)
 
-# All that Python has
+# Every built-in exception
 
 GIVEN: dict[str, tuple[object, ...]] = {
     "UnicodeDecodeError": ("utf-8", b"\xff\x00", 0, 99, "odd"),
@@ -116,12 +113,12 @@ for kind_of in dict.fromkeys(
     for value in vars(builtins).values()
     if isinstance(value, type) and issubclass(value, BaseException)
 ):
-    # A coroutine turns a StopIteration into a RuntimeError, before anybody sees it.
-    said = "" if kind_of is StopIteration else kind_of.__name__
+    # A coroutine converts StopIteration to RuntimeError before the worker sees it.
+    expected = "" if kind_of is StopIteration else kind_of.__name__
     arguments = GIVEN.get(kind_of.__name__, ("odd",))
-    CASES[f"builtin {kind_of.__name__}"] = Case(raising(kind_of(*arguments)), (said,))
+    CASES[f"builtin {kind_of.__name__}"] = Case(raising(kind_of(*arguments)), (expected,))
 
-# Libraries' own, which mean something to a worker where it raises them itself
+# Library exceptions, which the worker must not mistake for its own failures
 
 for foreign in (
     psycopg.OperationalError("the connection was lost"),
@@ -156,11 +153,11 @@ for foreign in (
     CASES[f"foreign {type(foreign).__name__}"] = Case(raising(foreign), (type(foreign).__name__,))
 
 
-# Texts that cannot be had
+# Exceptions whose attributes raise or have the wrong type
 
 
 def hostile(name: str, **attributes: Any) -> BaseException:
-    """An exception of a class of its own that has these attributes."""
+    """Return an instance of a new exception class with these attributes."""
     made: BaseException = type(name, (Exception,), attributes)("odd")
     return made
 
@@ -177,7 +174,7 @@ def endless(*_: object) -> Any:
 
 
 class Text(str):
-    """A text that fights back."""
+    """A string whose methods raise."""
 
     __slots__ = ()
     __getitem__ = encode = replace = partition = __len__ = failing(ZeroDivisionError("text"))
@@ -194,7 +191,7 @@ for title, wrong in {
     "is a number": lambda *_: 42,
     "is None": lambda *_: None,
     "is bytes": lambda *_: b"\xff",
-    "fights back": lambda *_: Text("odd"),
+    "returns a broken str": lambda *_: Text("odd"),
 }.items():
     CASES[f"str {title}"] = Case(raising(hostile("Mute", __str__=wrong)), ("Mute",))
     CASES[f"repr {title}"] = Case(raising(KeyError(hostile("Mute", __repr__=wrong))), ("KeyError",))
@@ -226,29 +223,29 @@ for control in (Retry, DeadLetter, Snooze):
     )
 
 
-# Classes that fight back
+# Exceptions with a broken metaclass
 
 
 def of_class(meta: dict[str, Any], **attributes: Any) -> BaseException:
-    """An exception whose class has a class of its own."""
+    """Return an exception whose metaclass has the attributes in `meta`."""
     metaclass = type("Meta", (type,), meta)
     made: BaseException = metaclass("Odd", (Exception,), attributes)("odd")
     return made
 
 
 def names(wanted: str, value: Callable[[], object]) -> Callable[[type, str], object]:
-    """A lookup of attributes that has its own answer for one."""
+    """Return a `__getattribute__` that overrides the attribute `wanted`."""
     return lambda kind, name: value() if name == wanted else type.__getattribute__(kind, name)
 
 
-for title, told in {
+for title, getter in {
     "raises": failing(ValueError("no name")),
     "is None": lambda: None,
     "is 10 MB": lambda: "x" * 10 * MEGA,
     "is odd": lambda: "\0\ud800\n",
 }.items():
     for name in ("__name__", "__qualname__", "__module__"):
-        made = of_class({"__getattribute__": names(name, told)})
+        made = of_class({"__getattribute__": names(name, getter)})
         unreadable = title == "raises" and name != "__name__"
         CASES[f"{name} {title}"] = Case(raising(made), ("unavailable" if unreadable else "odd",))
 for name in ("__getattribute__", "__eq__", "__hash__", "__repr__", "__subclasscheck__"):
@@ -287,7 +284,7 @@ def _a_cause_without_text() -> None:
 
 
 @case("ValueError", "first")
-def _a_long_line_of_causes() -> None:
+def _long_chain_of_causes() -> None:
     error = ValueError("last")
     for _ in range(5000):
         before = ValueError("first")
@@ -296,6 +293,6 @@ def _a_long_line_of_causes() -> None:
     raise error
 
 
-@case("no", ends="dead_letter")
-def _a_wish_with_a_huge_cause() -> None:
+@case("no", verb="dead_letter")
+def _dead_letter_with_a_huge_cause() -> None:
     raise DeadLetter("no") from ValueError("\0" * MEGA)

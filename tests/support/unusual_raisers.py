@@ -1,4 +1,4 @@
-"""Odd ways to raise, and odd wishes: added to the cases of `odd_exceptions`."""
+"""More cases for `unusual_exceptions`: groups, tracebacks and invalid control exceptions."""
 
 import _thread
 import itertools
@@ -41,7 +41,7 @@ CASES["group of hostile ones"] = Case(
     raising(BaseExceptionGroup("odd", [hostile("Mute", __str__=endless), GeneratorExit()])),
     ("BaseExceptionGroup", "odd"),
 )
-CASES["group of wishes"] = Case(
+CASES["group of control exceptions"] = Case(
     raising(ExceptionGroup("odd", [DeadLetter(), Snooze(HOUR)])), ("ExceptionGroup",)
 )
 
@@ -53,8 +53,8 @@ COUNT = itertools.count()
 
 
 def code(filename="", name="odd", **variables):
-    """A function that fails, from a file that isn't there."""
-    # Python looks for the source by the file's name, and remembers what it found.
+    """Return a function that raises and whose source file does not exist."""
+    # Use a unique name, because linecache caches source by file name.
     filename = filename or f"odd{next(COUNT)}.py"
     space = {"__name__": "odd", **variables}
     exec("def odd():\n  raise ValueError('odd')", space)
@@ -177,7 +177,7 @@ def _attribute_error():
     return traceback.TracebackException.nowhere
 
 
-# Wishes that cannot be granted as they are
+# Control exceptions with extreme or invalid attributes
 
 DELAYS = {
     "nothing": timedelta(0),
@@ -194,8 +194,8 @@ WRONG = {
 }
 
 
-def late(error, delay):
-    """Its delay is changed when nobody looks."""
+def with_delay(error, delay):
+    """Change the delay after the constructor has validated it."""
     error.delay = delay
     return error
 
@@ -206,9 +206,9 @@ for title, delay in DELAYS.items():
 for title, delay in WRONG.items():
     CASES[f"Retry made with {title}"] = Case(lambda delay=delay: Retry(delay), ())
     CASES[f"Snooze made with {title}"] = Case(lambda delay=delay: Snooze(delay), ())
-    CASES[f"Retry changed to {title}"] = Case(raising(late(Retry(), delay)), ())
-    CASES[f"Snooze changed to {title}"] = Case(raising(late(Snooze(HOUR), delay)), (), "any")
-CASES["Snooze changed to None"] = Case(raising(late(Snooze(HOUR), None)), (), "any")
+    CASES[f"Retry changed to {title}"] = Case(raising(with_delay(Retry(), delay)), ())
+    CASES[f"Snooze changed to {title}"] = Case(raising(with_delay(Snooze(HOUR), delay)), (), "any")
+CASES["Snooze changed to None"] = Case(raising(with_delay(Snooze(HOUR), None)), (), "any")
 
 for control in (Retry, DeadLetter, Snooze):
     forgetful = type("Forgetful", (control,), {"__init__": lambda *_: None})
@@ -229,13 +229,13 @@ def _a_class_that_wants_arguments():
     raise Snooze
 
 
-@case(ends="dead_letter")
+@case(verb="dead_letter")
 def _a_class_that_wants_none():
     raise DeadLetter
 
 
 @case("why")
-def _a_wish_in_the_course_of_an_error():
+def _retry_while_handling_an_error():
     try:
         raise KeyboardInterrupt
     except KeyboardInterrupt:

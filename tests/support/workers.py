@@ -16,7 +16,7 @@ from pgq_sql import Client, Job, Report, RunningJob, Worker
 from support.servers import Connection, wait_until
 
 PATIENCE = 20.0
-"""Seconds after which a condition has failed; nothing takes nearly that long."""
+"""The timeout, in seconds, for conditions that normally hold almost immediately."""
 NEVER = 1000.0
 """An interval, in seconds, that does not elapse during a test."""
 SECOND = timedelta(seconds=1)
@@ -24,19 +24,19 @@ SECOND = timedelta(seconds=1)
 
 @contextmanager
 def running(worker: Worker) -> Iterator[Future[Report]]:
-    """Run a worker in a thread; stop it in the end, and raise what it raised."""
+    """Run a worker in a thread. On exit, stop it and re-raise its exception, if any."""
     with ThreadPoolExecutor(1) as executor:
         future = executor.submit(worker.run)
         try:
             yield future
         finally:
             worker.stop()
-            # Also if the test has failed: perhaps because of what the worker raised.
+            # Check even after a test failure, which the worker's exception may explain.
             future.result(PATIENCE)
 
 
 class Record:
-    """A handler that notes its jobs and returns."""
+    """A handler that records its jobs."""
 
     def __init__(self) -> None:
         self.jobs: list[RunningJob] = []
@@ -49,7 +49,7 @@ class Record:
         return [job.payload for job in self.jobs]
 
     def wait(self, count: int) -> None:
-        """Until it has been called so often."""
+        """Wait until the handler has been called `count` times."""
         wait_until(lambda: len(self.jobs) >= count, PATIENCE, message=f"{count} jobs")
 
 
@@ -67,12 +67,12 @@ class Gate(Record):
 
 
 def states(conn: Connection) -> list[tuple[object, ...]]:
-    """State and attempts of the live jobs."""
+    """Return the state and attempt count of each unfinished job."""
     return conn.execute("select state, attempt from pgq_sql.jobs order by job_id").fetchall()
 
 
 def listening(conn: Connection) -> list[int]:
-    """The sessions that hold the idle lock of a queue: an idle worker's listener."""
+    """Return the pids of the sessions that hold a queue's idle lock."""
     rows = conn.execute(
         "select distinct pid from pg_locks where locktype = 'advisory' and mode = 'ShareLock'"
         " and database = (select oid from pg_database where datname = current_database())"
@@ -86,7 +86,7 @@ def steal(client: Client, job: Job) -> None:
 
 
 def kill(conn: Connection) -> int:
-    """End all sessions of clients and workers; the answer is how many there were."""
+    """Terminate all client and worker sessions, and return their number."""
     return len(
         conn.execute(
             "select pg_terminate_backend(pid) from pg_stat_activity"
@@ -101,7 +101,7 @@ def unreachable(*_args, **_kwargs):
 
 
 def messages(records: list[logging.LogRecord], level: int) -> list[str]:
-    """What the worker logged at a level."""
+    """Return the messages that the worker logged at `level`."""
     return [
         record.getMessage()
         for record in records

@@ -1,4 +1,4 @@
-"""pgq_sql.metrics: what a scrape tells."""
+"""The Prometheus metrics of pgq_sql.metrics."""
 
 import asyncio
 import logging
@@ -41,7 +41,7 @@ HOUR = timedelta(hours=1)
 
 
 def registry(*collectors):
-    """As a process's own one, but for one test."""
+    """Return a new registry that behaves like the default one."""
     made = CollectorRegistry(auto_describe=True)
     for collector in collectors:
         made.register(collector)
@@ -49,7 +49,7 @@ def registry(*collectors):
 
 
 def scraped(scrape):
-    """The samples of a scrape, read back from its text: `name{label}` and value."""
+    """Scrape the registry and return a mapping from `name{labels}` to value."""
     samples = {}
     for family in text_string_to_metric_families(generate_latest(scrape).decode()):
         for one in family.samples:
@@ -59,7 +59,7 @@ def scraped(scrape):
 
 
 def timings(queue):
-    """What has been measured of a queue's handlers."""
+    """Return the samples of pgq_job_seconds for one queue."""
     return {
         name.removeprefix("pgq_job_seconds_").replace(f"queue={queue}", ""): value
         for name, value in scraped(registry(JOB_SECONDS)).items()
@@ -103,13 +103,13 @@ class TestQueues:
             "pgq_paused{queue=empty}": 1,
         }
 
-    def test_a_number_that_is_a_lower_limit(self, client):
+    def test_inexact_count(self, client):
         client.enqueue_many("q", 10_001 * [None])
         samples = scraped(registry(QueueMetrics(client)))
         assert samples["pgq_jobs_exact{queue=q}"] == 0
         assert samples["pgq_jobs{queue=q,state=ready}"] == 10_000
 
-    def test_one_statement_whatever_the_number_of_queues(self, client, monkeypatch):
+    def test_one_statement_for_all_queues(self, client, monkeypatch):
         for number in range(20):
             client.create_queue(f"q{number}")
         run = Mock(side_effect=client._run)
@@ -118,29 +118,28 @@ class TestQueues:
         assert len([name for name in samples if "paused" in name]) == 21
         run.assert_called_once()
 
-    def test_an_observer_may(self, as_role):
+    def test_observer_role_can_scrape(self, as_role):
         observer = as_role("observer").info
         dsn = make_conninfo(observer.dsn, password=observer.password)
-        with Client(dsn) as eyes:
-            assert scraped(registry(QueueMetrics(eyes)))["pgq_up"] == 1
+        with Client(dsn) as client:
+            assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
 
-    def test_another_schema(self, empty_database):
-        """Nothing is there yet: that is no reason for an exception either."""
+    def test_missing_schema(self, empty_database):
         with Client(empty_database, schema='odd "%s"') as client:
             assert scraped(registry(QueueMetrics(client))) == {"pgq_up": 0}
 
-    def test_database_away(self, tmp_path, caplog):
+    def test_database_unavailable(self, tmp_path, caplog):
         caplog.set_level(logging.DEBUG, "pgq_sql")
         with Client(f"host={tmp_path}") as client:
             scrape = registry(QueueMetrics(client))
-            assert not caplog.records  # to register asks nothing of the database
+            assert not caplog.records  # registration runs no query
             for _ in range(3):
                 assert scraped(scrape) == {"pgq_up": 0}
         assert scraped(scrape) == {"pgq_up": 0}  # the client is closed
         levels = [(record.name, record.levelname) for record in caplog.records]
         assert levels == [("pgq_sql.metrics", "WARNING")] + 3 * [("pgq_sql.metrics", "DEBUG")]
 
-    def test_database_comes_back(self, tmp_path, client, admin):
+    def test_database_recovers(self, tmp_path, client, admin):
         scrape = registry(QueueMetrics(client))
         assert scraped(scrape)["pgq_up"] == 1
         with pytest.MonkeyPatch.context() as patch:
@@ -152,12 +151,11 @@ class TestQueues:
             assert scraped(scrape) == {"pgq_up": 0}
         assert scraped(scrape)["pgq_up"] == 1
 
-    def test_waits_for_no_work(self, client, connect):
-        """Nothing that producers, consumers and an admin do at a queue holds a scrape up."""
+    def test_scrape_waits_for_no_lock(self, client, connect):
         with connect(autocommit=False) as busy, ThreadPoolExecutor(1) as other:
             client.enqueue("q", conn=busy)
             client.pause_queue("q", conn=busy)
-            # Somebody queues up behind it, too.
+            # Add a second session that waits for the first one's lock.
             with connect() as waiting:
                 end = other.submit(waiting.execute, "select pgq_sql.pause_queue('q')")
                 with connect() as watch:
@@ -166,12 +164,12 @@ class TestQueues:
                 busy.rollback()
                 end.result(PATIENCE)
 
-    def test_scrapes_at_once(self, client):
+    def test_concurrent_scrapes(self, client):
         scrape = registry(QueueMetrics(client))
         with ThreadPoolExecutor(20) as pool:
             assert all(one["pgq_up"] == 1 for one in pool.map(lambda _: scraped(scrape), range(20)))
 
-    def test_needs_a_client_for_threads(self, database):
+    def test_rejects_async_client(self, database):
         wrong = AsyncClient(database)
         with pytest.raises(TypeError, match="not AsyncClient"):
             QueueMetrics(wrong)
@@ -211,7 +209,7 @@ class TestWorkers:
             "pgq_worker_jobs_total{outcome=lost}": 0,
         }
 
-    def test_an_async_one(self, database):
+    def test_async_worker(self, database):
         async def handle(job):
             await asyncio.sleep(0)
 
@@ -227,7 +225,7 @@ class TestWorkers:
 
 
 class TestTimed:
-    def test_each_run(self, client):
+    def test_counts_every_call(self, client):
         @timed
         def handle(job):
             if job.attempt == 1:
@@ -239,7 +237,7 @@ class TestTimed:
         assert drain(client, {"again": handle}).acked == 1
         assert timings("again")["count{}"] == 2
 
-    def test_how_long(self, client):
+    def test_duration(self, client):
         client.create_queue("slow")
         client.enqueue("slow")
         drain(client, {"slow": timed(lambda _: threading.Event().wait(0.2))})
@@ -261,7 +259,7 @@ class TestTimed:
         asyncio.run(main())
         measured = timings("later")
         assert measured["count{}"] == 2
-        assert measured["sum{}"] >= 0.2  # awaited, and not only called
+        assert measured["sum{}"] >= 0.2  # includes the time spent awaiting
 
     def test_a_batch_is_one_run(self, client):
         client.create_queue("batch")
@@ -276,7 +274,7 @@ class TestTimed:
 
 
 def test_the_guides_example(client, database, tmp_path):
-    """A worker in a process of its own, and what it tells: just what the guide lists."""
+    """The example exports exactly the metrics that the guide lists."""
     text = GUIDE.read_text()
     (example,) = re.findall(r"^```python\n# work.py\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -284,12 +282,12 @@ def test_the_guides_example(client, database, tmp_path):
     (tmp_path / "work.py").write_text(example.replace("9464", str(port)))
     client.create_queue("emails")
     client.enqueue("emails", {"to": "ada"})
-    told = set()
+    exported = set()
 
     def acked():
-        with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}") as answer:
-            families = list(text_string_to_metric_families(answer.read().decode()))
-            told.update(
+        with suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}") as response:
+            families = list(text_string_to_metric_families(response.read().decode()))
+            exported.update(
                 f"{one.name}{{{','.join(one.labels)}}}" if one.labels else one.name
                 for family in families
                 for one in family.samples
@@ -314,5 +312,5 @@ def test_the_guides_example(client, database, tmp_path):
         working.kill()
         working.wait()
     assert (working.returncode, out, err) == (0, "ada\n", "")
-    names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in told}
+    names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in exported}
     assert names == set(re.findall(r"^\| `(pgq_[^`]*)` \|", text, re.MULTILINE))

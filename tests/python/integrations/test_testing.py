@@ -1,4 +1,4 @@
-"""pgq_sql.testing: asking what is enqueued."""
+"""`enqueued` and the assertions of pgq_sql.testing."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -25,19 +25,19 @@ class TestEnqueued:
         assert [job.payload for job in enqueued(client, state="dead")] == ["dead"]
         assert [job.payload for job in enqueued(client, "other", state="done")] == ["done"]
 
-    def test_payload_is_the_whole(self, client):
+    def test_payload_must_match_exactly(self, client):
         client.enqueue_many("q", [{"to": "ada"}, {"to": "ada", "cc": "bob"}])
         assert [job.job_id for job in enqueued(client, payload={"to": "ada"})] == [1]
         assert [job.job_id for job in enqueued(client, payload_has={"to": "ada"})] == [1, 2]
         assert enqueued(client, payload={"to": "ada"}, payload_has={"cc": "bob"}) == []
         assert enqueued(client, payload={}) == []
 
-    def test_numbers_and_truth_are_not_the_same(self, client):
+    def test_numbers_do_not_match_booleans(self, client):
         client.enqueue_many("q", [{"n": 1}, {"n": True}])
         assert [job.job_id for job in enqueued(client, payload={"n": 1.0})] == [1]
         assert [job.job_id for job in enqueued(client, payload={"n": True})] == [2]
 
-    def test_payload_takes_the_way_of_the_job(self, database, client):
+    def test_payload_uses_client_encoder(self, database, client):
         with pytest.raises(InvalidJson):
             enqueued(client, payload={"at": datetime.now(UTC)})
         with Client(database, dumps=lambda value: f'{{"packed": "{value}"}}') as own:
@@ -56,7 +56,7 @@ class TestEnqueued:
 
 
 class TestAsserts:
-    def test_answers_what_is_there(self, client):
+    def test_returns_matching_jobs(self, client):
         client.enqueue_many("q", [{"n": 1}, {"n": 2}, {"n": 1}])
         assert [job.job_id for job in assert_enqueued(client, "q", payload={"n": 1})] == [1, 3]
         assert len(assert_enqueued(client, "q", payload={"n": 1}, n=2)) == 2
@@ -65,7 +65,7 @@ class TestAsserts:
         assert_not_enqueued(client, "q", payload={"n": 3})
         assert_not_enqueued(client, "q", payload={"n": 1}, state="scheduled")
 
-    def test_says_what_is_there_instead(self, client):
+    def test_failure_lists_existing_jobs(self, client):
         client.create_queue("other")
         run_at = datetime(2100, 1, 2, 3, 4, 5, tzinfo=UTC)
         client.enqueue("q", {"to": "eve"})
@@ -83,7 +83,7 @@ class TestAsserts:
             '  job 3 in other, scheduled for 2100-01-02 03:04:05Z: {"to": "ada"}',
         ]
 
-    def test_says_which_there_are_too_many(self, client):
+    def test_failure_marks_matching_jobs(self, client):
         client.enqueue_many("q", [1, 2])
         with pytest.raises(AssertionError) as caught:
             assert_not_enqueued(client, "q", payload=2, state="ready")
@@ -95,7 +95,7 @@ class TestAsserts:
         ]
 
     @pytest.mark.parametrize(
-        ("given", "told"),
+        ("given", "message"),
         [
             ({}, "expected a job, found none"),
             ({"n": 1}, "expected 1 job, found none"),
@@ -103,12 +103,12 @@ class TestAsserts:
             ({"payload_has": {"a": 1}}, 'expected a job whose payload has {"a": 1}, found none'),
         ],
     )
-    def test_words(self, client, given, told):
+    def test_failure_describes_filter(self, client, given, message):
         with pytest.raises(AssertionError) as caught:
             assert_enqueued(client, **given)
-        assert str(caught.value) == f"{told}\nthe database has no jobs"
+        assert str(caught.value) == f"{message}\nthe database has no jobs"
 
-    def test_does_not_flood(self, client):
+    def test_failure_message_is_truncated(self, client):
         client.enqueue_many("q", ["x" * 1000] * 30)
         with pytest.raises(AssertionError) as caught:
             assert_enqueued(client, "q", n=31)

@@ -1,4 +1,4 @@
-"""pgq_sql.testing: running a test's jobs as a worker would."""
+"""`drain` and `async_drain` of pgq_sql.testing."""
 
 import asyncio
 import threading
@@ -36,12 +36,12 @@ def outcomes(drained):
     return [run.outcome for run in drained.runs]
 
 
-def refuse(job):
+def fail(job):
     raise ValueError("not today")
 
 
 class TestDrain:
-    def test_runs_what_is_ready_in_run_order(self, client):
+    def test_runs_ready_jobs_in_order(self, client):
         for priority, payload in enumerate(["low", "middle", "high"]):
             client.enqueue("q", payload, priority=priority)
         record = Record()
@@ -51,13 +51,13 @@ class TestDrain:
         assert [run.job for run in drained.runs] == record.jobs
         assert client.list_jobs() == []
 
-    def test_in_this_thread(self, client):
+    def test_runs_in_calling_thread(self, client):
         client.enqueue("q")
         threads = []
         drain(client, {"q": lambda _: threads.append(threading.current_thread())})
         assert threads == [threading.current_thread()]
 
-    def test_runs_what_handlers_enqueue(self, client):
+    def test_runs_jobs_enqueued_by_handlers(self, client):
         client.create_queue("next")
         client.enqueue("q", "first")
         record = Record()
@@ -67,7 +67,7 @@ class TestDrain:
         assert [run.job.queue for run in drained.runs] == ["q", "next"]
         assert record.payloads == ["first"]
 
-    def test_other_queues_are_left_alone(self, client, conn):
+    def test_ignores_other_queues(self, client, conn):
         client.create_queue("other")
         client.enqueue("other")
         assert drain(client, {"q": Record()}) == Drained()
@@ -83,11 +83,11 @@ class TestDrain:
         ],
         ids=lambda value: type(value).__name__ if isinstance(value, Exception) else None,
     )
-    def test_as_a_worker_judges(self, client, raised, outcome, state):
+    def test_outcomes_match_worker(self, client, raised, outcome, state):
         def handle(job):
             raise raised
 
-        judged = []
+        results = []
         for run in (drain, lambda *given: Worker(*given).run(until_idle=True)):
             job_id = client.enqueue("q").job_id
             report = run(client, {"q": handle})
@@ -95,14 +95,14 @@ class TestDrain:
             job = client.get_job(job_id)
             assert job is not None
             error = (job.last_error or "").partition("\n")[0]
-            judged.append((job.state, job.attempt, job.reason, error))
-        by_drain, by_worker = judged
+            results.append((job.state, job.attempt, job.reason, error))
+        by_drain, by_worker = results
         assert by_drain == by_worker
         assert by_drain[0] == state
 
     def test_the_last_attempt(self, client):
         client.enqueue("q", max_attempts=1)
-        drained = drain(client, {"q": refuse})
+        drained = drain(client, {"q": fail})
         assert drained.dead == 1
         (run,) = drained.runs
         assert isinstance(run.exception, ValueError)
@@ -117,10 +117,10 @@ class TestDrain:
         drain(client, {"q": record})
         assert record.payloads == [{"names": ["ada"]}]
 
-    def test_what_is_due_later_is_left_alone(self, client, conn):
+    def test_ignores_scheduled_jobs(self, client, conn):
         client.enqueue("q", delay=HOUR)
         client.enqueue("q")
-        assert outcomes(drain(client, {"q": refuse})) == ["retried"]
+        assert outcomes(drain(client, {"q": fail})) == ["retried"]
         assert states(conn) == [("scheduled", 0), ("scheduled", 1)]
 
     def test_with_scheduled(self, client):
@@ -132,17 +132,26 @@ class TestDrain:
         drain(client, {"q": record, "other": record}, with_scheduled=True)
         assert record.payloads == ["now", "in an hour", "in two hours"]
 
-    def test_with_scheduled_retries_to_the_end(self, client):
+    def test_with_scheduled_exhausts_retries(self, client):
         client.enqueue("q")
-        drained = drain(client, {"q": refuse}, with_scheduled=True)
+        drained = drain(client, {"q": fail}, with_scheduled=True)
         assert outcomes(drained) == ["retried", "retried", "dead"]
         assert [run.job.attempt for run in drained.runs] == [1, 2, 3]
         assert (drained.retried, drained.dead, drained.acked) == (2, 1, 0)
 
-    def test_paused_queues_give_nothing(self, client):
+    def test_ignores_paused_queues(self, client):
         client.enqueue_many("q", [1, 2], delays=[None, HOUR])
         client.pause_queue("q")
         assert drain(client, {"q": Record()}, with_scheduled=True) == Drained()
+
+    def test_undecodable_job_is_not_run(self, client, conn):
+        conn.execute("select pgq_sql.enqueue('q', ('1' || repeat('0', 5000))::jsonb)")
+        client.enqueue("q", "valid")
+        record = Record()
+        drained = drain(client, {"q": record}, limit=2)
+        assert outcomes(drained) == ["retried", "acked"]
+        assert drained.runs[0].error.startswith("cannot decode the payload")
+        assert record.payloads == ["valid"]
 
     def test_limit(self, client, conn):
         client.enqueue_many("q", [1, 2, 3])
@@ -152,7 +161,7 @@ class TestDrain:
         with pytest.raises(ValueError, match="limit must be at least 0, not -1"):
             drain(client, {"q": Record()}, limit=-1)
 
-    def test_without_end(self, client, conn, monkeypatch):
+    def test_runaway(self, client, conn, monkeypatch):
         monkeypatch.setattr(_drain, "MAX_RUNS", 3)
         client.enqueue_many("q", [1, 2, 3])
         assert drain(client, {"q": Record()}).acked == 3
@@ -164,11 +173,11 @@ class TestDrain:
     def test_reraise(self, client, conn):
         client.enqueue_many("q", [1, 2])
         with pytest.raises(ValueError, match="not today"):
-            drain(client, {"q": refuse}, reraise=True)
+            drain(client, {"q": fail}, reraise=True)
         assert sorted(states(conn)) == [("ready", 0), ("scheduled", 1)]
 
     @pytest.mark.parametrize("control", [Retry(HOUR), DeadLetter(), Snooze(HOUR)])
-    def test_wishes_are_no_failures(self, client, control):
+    def test_control_exceptions_are_not_reraised(self, client, control):
         client.enqueue("q")
 
         def handle(job):
@@ -178,7 +187,7 @@ class TestDrain:
         assert run.exception is control
 
     @pytest.mark.parametrize("kind", [KeyboardInterrupt, pytest.fail.Exception])
-    def test_the_tests_own_exceptions_come_out(self, client, conn, kind):
+    def test_base_exceptions_propagate(self, client, conn, kind):
         client.enqueue("q")
 
         def handle(job):
@@ -188,7 +197,7 @@ class TestDrain:
             drain(client, {"q": handle})
         assert states(conn) == [("scheduled", 1)]
 
-    def test_a_job_that_was_taken_away(self, client):
+    def test_lost_jobs(self, client):
         client.enqueue_many("q", ["stolen", "cancelled"])
 
         def handle(job):
@@ -221,7 +230,7 @@ class TestDrain:
             own = Client(pool)
             assert drain(own, {"q": lambda _: own.list_jobs()}).acked == 1
 
-    def test_transaction_of_the_job(self, client, conn):
+    def test_job_transaction(self, client, conn):
         conn.execute("create table effect (payload jsonb)")
         client.enqueue_many("q", ["kept", "undone"])
 
@@ -239,7 +248,7 @@ class TestDrain:
         ]
         assert conn.execute("select payload from effect").fetchall() == [("kept",)]
 
-    def test_refuses_what_a_worker_refuses(self, client):
+    def test_validates_like_worker(self, client):
         async def handle(job): ...
 
         with pytest.raises(InvalidArgument, match="handlers must not be empty"):
@@ -249,9 +258,9 @@ class TestDrain:
         with pytest.raises(QueueNotFound):
             drain(client, {"unknown": Record()})
 
-    def test_reads_well(self, client):
+    def test_repr(self, client):
         client.enqueue_many("q", [1, 2])
-        handlers = {"q": lambda job: refuse(job) if job.payload == 2 else None}
+        handlers = {"q": lambda job: fail(job) if job.payload == 2 else None}
         assert repr(drain(client, handlers)) == (
             "<Drained: job 1 in queue q, attempt 1: acked;"
             " job 2 in queue q, attempt 1: retried: ValueError: not today>"
@@ -270,7 +279,7 @@ class TestResults:
         assert job.state == "done"
         return job.result
 
-    def test_is_kept(self, client):
+    def test_is_stored(self, client):
         client.enqueue("q")
         assert drain(client, {"q": lambda _: {"sent": 1}}).acked == 1
         assert self.result(client) == {"sent": 1}
@@ -278,7 +287,7 @@ class TestResults:
     @pytest.mark.parametrize(
         ("result", "why"), [(object(), "not JSON serializable"), ("x" * 101, "too large")]
     )
-    def test_is_left_out(self, client, caplog, result, why):
+    def test_is_dropped(self, client, caplog, result, why):
         client.enqueue("q")
         assert drain(client, {"q": lambda _: result}).acked == 1
         assert self.result(client) is None

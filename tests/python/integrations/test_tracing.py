@@ -1,4 +1,4 @@
-"""pgq_sql.tracing: the spans of enqueues, and what goes with the jobs."""
+"""Producer spans, and the trace context stored with jobs."""
 
 from datetime import timedelta
 
@@ -36,7 +36,7 @@ def client(database, spans):
 
 class TestEnqueue:
     def test_one(self, client, spans):
-        answer = client.enqueue("emails", {"to": "ada"})
+        enqueued = client.enqueue("emails", {"to": "ada"})
         span = spans.one("send emails")
         assert span.kind == SpanKind.PRODUCER
         assert span.status.status_code == StatusCode.UNSET
@@ -45,14 +45,14 @@ class TestEnqueue:
             conventions.MESSAGING_DESTINATION_NAME: "emails",
             conventions.MESSAGING_OPERATION_NAME: "send",
             conventions.MESSAGING_OPERATION_TYPE: "send",
-            conventions.MESSAGING_MESSAGE_ID: str(answer.job_id),
+            conventions.MESSAGING_MESSAGE_ID: str(enqueued.job_id),
             "messaging.pgq_sql.outcome": "inserted",
         }
         (job,) = client.claim("emails", "me")
         assert carried(job) == ids(span)
         assert links(span) == []
 
-    def test_no_other_call_is_a_span(self, client, spans):
+    def test_other_calls_create_no_span(self, client, spans):
         client.enqueue("emails")
         (job,) = client.claim("emails", "me")
         client.ack(job.job_id, job.token)
@@ -94,7 +94,7 @@ class TestEnqueue:
         assert job.headers == own
         assert own == {"tenant": 7, "traceparent": "nonsense"}
 
-    def test_a_context_of_the_callers_is_kept_and_linked(self, client, spans):
+    def test_caller_context_is_kept_and_linked(self, client, spans):
         own = {"traceparent": VALID}
         client.enqueue("emails", headers=own)
         client.enqueue_many("emails", [1, 2], headers=[own, None])
@@ -104,7 +104,7 @@ class TestEnqueue:
         assert links(single) == links(many) == [(int("1a" * 16, 16), int("2b" * 8, 16))]
         assert carried(three) == ids(many)
 
-    def test_baggage_travels(self, client):
+    def test_baggage_is_propagated(self, client):
         token = context.attach(baggage.set_baggage("tenant", "seven"))
         try:
             client.enqueue("emails")
@@ -115,7 +115,7 @@ class TestEnqueue:
         assert seen == ["seven"]
         assert baggage.get_baggage("tenant") is None
 
-    def test_the_jobs_key_was_there(self, client, spans):
+    def test_duplicate_key(self, client, spans):
         first = client.enqueue("emails", dedup_key="k")
         client.enqueue("emails", dedup_key="k")
         _, second = spans.named("send emails")
@@ -131,7 +131,7 @@ class TestEnqueue:
         (job,) = client.claim("emails", "me", 9)
         assert carried(job) == ids(spans.named("send emails")[0])
 
-    def test_a_refusal_is_an_error(self, client, spans):
+    def test_rejected_enqueue_sets_error(self, client, spans):
         with pytest.raises(QueueNotFound):
             client.enqueue("nowhere")
         span = spans.one("send nowhere")
@@ -143,18 +143,18 @@ class TestEnqueue:
         ("payloads", "headers"),
         [(5, None), ([1], 5), ([1], "x"), ([1], [5]), ([1, 2], [None]), ("x", None)],
     )
-    def test_what_is_wrong_is_refused_as_without_traces(self, client, database, payloads, headers):
-        told = []
+    def test_invalid_arguments_fail_as_without_tracing(self, client, database, payloads, headers):
+        errors = []
         with Client(database) as plain:
             for one in (plain, client):
-                with pytest.raises((TypeError, InvalidArgument)) as refused:
+                with pytest.raises((TypeError, InvalidArgument)) as caught:
                     one.enqueue_many("emails", payloads, headers=headers)
-                told.append(refused.value)
-        assert type(told[0]) is type(told[1])
-        assert str(told[0]) == str(told[1])
+                errors.append(caught.value)
+        assert type(errors[0]) is type(errors[1])
+        assert str(errors[0]) == str(errors[1])
 
     def test_without_a_sampled_trace(self, client, monkeypatch):
-        """A decision not to sample goes with the job; without an SDK, nothing does."""
+        """The sampling decision is propagated. Without an SDK, the headers are unchanged."""
         provider = TracerProvider(sampler=ALWAYS_OFF, shutdown_on_exit=False)
         monkeypatch.setattr(tracing, "_tracer", provider.get_tracer("pgq_sql"))
         client.enqueue("emails")
@@ -169,20 +169,22 @@ class TestEnqueue:
 
 hexes = st.text("0123456789abcdefABCDEF-", max_size=60)
 texts = st.text() | hexes | st.builds("00-{}-{}-{}".format, hexes, hexes, hexes)
-odd = st.none() | st.integers() | st.lists(st.integers()) | st.dictionaries(st.text(), st.text())
+non_strings = (
+    st.none() | st.integers() | st.lists(st.integers()) | st.dictionaries(st.text(), st.text())
+)
 keys = st.sampled_from(["traceparent", "tracestate", "baggage"])
 
 
 @pytest.mark.parametrize("value", ["", "00-x-y-z", None, 7, [1], {"a": "b"}])
-def test_invalid(value):
+def test_invalid_headers_have_no_context(value):
     headers = dict.fromkeys(["traceparent", "tracestate", "baggage"], value)
     assert tracing._span_context(tracing._extract_context(headers)) is None
 
 
 @pytest.mark.slow
 @settings(derandomize=True, deadline=None)
-@given(st.dictionaries(keys, texts | st.just(VALID) | odd))
-def test_no_headers_break_a_job(headers):
+@given(st.dictionaries(keys, texts | st.just(VALID) | non_strings))
+def test_arbitrary_headers_never_raise(headers):
     tracing._span_context(tracing._extract_context(headers))
     assert (
         tracing._merge_headers({"traceparent": VALID}, headers) == {"traceparent": VALID} | headers

@@ -1,4 +1,4 @@
-"""pgq_sql.tracing: the spans of handlers, and how they hang on those of enqueues."""
+"""Consumer spans and their links to producer spans."""
 
 import asyncio
 import re
@@ -54,7 +54,7 @@ class TestProcess:
         def handle(job):
             inside.append(trace.get_current_span().get_span_context())
 
-        answer = client.enqueue("emails")
+        enqueued = client.enqueue("emails")
         Worker(client, {"emails": traced(handle)}).run(until_idle=True)
         sent, span = spans.one("send emails"), spans.one("process emails")
         assert span.kind == SpanKind.CONSUMER
@@ -67,13 +67,13 @@ class TestProcess:
             conventions.MESSAGING_DESTINATION_NAME: "emails",
             conventions.MESSAGING_OPERATION_NAME: "process",
             conventions.MESSAGING_OPERATION_TYPE: "process",
-            conventions.MESSAGING_MESSAGE_ID: str(answer.job_id),
+            conventions.MESSAGING_MESSAGE_ID: str(enqueued.job_id),
             "messaging.pgq_sql.attempt": 1,
             "messaging.pgq_sql.disposition": "ack",
         }
         assert [key(one) for one in inside] == [ids(span)]
 
-    def test_a_span_for_each_run_and_no_more(self, client, spans):
+    def test_one_span_per_call(self, client, spans):
         def handle(job):
             if job.attempt == 1 and job.payload == 0:
                 raise ValueError
@@ -83,7 +83,7 @@ class TestProcess:
         runs = spans.named("process emails")
         assert len(runs) == 21
         assert len(spans.all()) == 22
-        # All of one trace: the one that enqueued them.
+        # All spans belong to the producer's trace.
         assert {ids(span)[0] for span in runs} == {ids(spans.one("send emails"))[0]}
 
     def test_without_a_context_each_job_is_a_trace(self, client, database, spans):
@@ -94,7 +94,7 @@ class TestProcess:
         assert [span.parent for span in runs] == [None, None]
         assert len({ids(span)[0] for span in runs}) == 2
 
-    def test_the_span_that_the_worker_runs_in_is_linked(self, client, spans):
+    def test_ambient_span_is_linked(self, client, spans):
         client.enqueue("emails")
         with tracing._tracer.start_as_current_span("around") as around:
             drain(client, {"emails": traced(Record())})
@@ -105,11 +105,11 @@ class TestProcess:
         assert key(span.parent) == ids(spans.one("send emails"))
 
     @pytest.mark.parametrize(
-        ("error", "control"),
+        ("error", "disposition"),
         [(Retry(), "retry"), (Snooze(timedelta(hours=1)), "snooze")],
         ids=["Retry", "Snooze"],
     )
-    def test_a_wish_is_no_error(self, client, spans, error, control):
+    def test_retry_and_snooze_are_not_errors(self, client, spans, error, disposition):
         def handle(job):
             raise error
 
@@ -117,7 +117,7 @@ class TestProcess:
         drain(client, {"emails": traced(handle)})
         span = spans.one("process emails")
         assert span.status.status_code == StatusCode.UNSET
-        assert attributes(span)["messaging.pgq_sql.disposition"] == control
+        assert attributes(span)["messaging.pgq_sql.disposition"] == disposition
         assert ERROR_TYPE not in attributes(span)
         assert list(span.events) == []
 
@@ -142,10 +142,10 @@ class TestProcess:
         (event,) = span.events
         assert event.attributes is not None
         assert "in handle" in str(event.attributes["exception.stacktrace"])
-        control = attributes(span).get("messaging.pgq_sql.disposition")
-        assert control == ("dead_letter" if isinstance(error, DeadLetter) else None)
+        disposition = attributes(span).get("messaging.pgq_sql.disposition")
+        assert disposition == ("dead_letter" if isinstance(error, DeadLetter) else None)
 
-    def test_an_exception_whose_text_fails(self, client, spans):
+    def test_exception_whose_str_raises(self, client, spans):
         class OddError(Exception):
             def __str__(self):
                 raise SystemExit
@@ -160,7 +160,7 @@ class TestProcess:
         assert span.status.status_code == StatusCode.ERROR
         assert attributes(span)[ERROR_TYPE].endswith("OddError")
 
-    def test_what_is_kept_of_an_exception_is_the_handlers(self, client):
+    def test_stored_traceback_ends_in_handler(self, client):
         def handle(job):
             raise ValueError("boom")
 
@@ -219,7 +219,7 @@ class TestBatch:
         assert asyncio.run(main()) == 3
         assert len(spans.one("process emails").links) == 3
 
-    def test_exceptions_among_the_answers(self, client, spans):
+    def test_returned_exceptions(self, client, spans):
         client.enqueue_many("emails", [1, 2, 3])
         jobs = client.claim("emails", "me", 3)
         errors = [None, Retry(), ValueError("no")]
@@ -290,7 +290,7 @@ class TestAsync:
         assert span.status.status_code == StatusCode.ERROR
         assert attributes(span)[ERROR_TYPE] == "asyncio.exceptions.CancelledError"
 
-    def test_a_refusal_is_an_error(self, database, spans):
+    def test_rejected_enqueue_sets_error(self, database, spans):
         async def main():
             async with TracedAsyncClient(database) as client:
                 with pytest.raises(QueueNotFound):
@@ -299,7 +299,7 @@ class TestAsync:
         asyncio.run(main())
         assert spans.one("send nowhere").status.status_code == StatusCode.ERROR
 
-    def test_an_object_that_is_called(self, database, spans):
+    def test_callable_object(self, database, spans):
         class Handler:
             async def __call__(self, _):
                 await asyncio.sleep(0)
@@ -327,11 +327,10 @@ def test_the_guides_example(client, spans, database, monkeypatch):
         assert f'"messaging.pgq_sql.{name}"' in Path(tracing.__file__).read_text()
 
 
-def test_kinds_of_handlers_stay(database):
-    """A worker refuses the wrong kind, also if it is traced."""
+def test_traced_preserves_handler_kind(database):
 
     async def handle(job):
-        """Say what it does."""
+        """A docstring to preserve."""
 
     assert traced(handle).__doc__ == handle.__doc__
     wrong = traced(handle)

@@ -1,4 +1,4 @@
-"""The worker for coroutines: how handlers end, how they are cancelled, how it stops."""
+"""AsyncWorker: handler outcomes, cancellation and shutdown."""
 
 import asyncio
 import contextlib
@@ -27,7 +27,7 @@ DONE = "select job_id, result from pgq_sql.done_jobs order by job_id"
 
 
 def work(database, handler, payloads, act=None, **options):
-    """Let a worker do these jobs: until it is idle, or while somebody acts."""
+    """Enqueue the payloads and run a worker until it is idle, or until `act` stops it."""
 
     async def main():
         async with AsyncClient(database) as client:
@@ -45,7 +45,7 @@ def work(database, handler, payloads, act=None, **options):
     return asyncio.run(main())
 
 
-def test_how_handlers_end(database, conn):
+def test_handler_outcomes(database, conn):
     async def handle(job):
         await asyncio.sleep(0)
         match job.payload:
@@ -68,7 +68,7 @@ def test_how_handlers_end(database, conn):
     assert conn.execute(DONE).fetchone() == (1, {"did": "fine"})
 
 
-def test_a_result_that_cannot_be_kept_does_not_undo_the_work(database, conn):
+def test_unstorable_result_is_dropped_and_job_acked(database, conn):
     async def handle(job):
         return object() if job.payload == "odd" else "x" * 2_000_000 if job.payload else "kept"
 
@@ -78,53 +78,53 @@ def test_a_result_that_cannot_be_kept_does_not_undo_the_work(database, conn):
 
 
 @pytest.mark.parametrize("concurrency", [1, 50])
-def test_no_more_at_once_than_allowed(database, conn, concurrency):
+def test_concurrency_limit(database, conn, concurrency):
     running = set()
-    most = 0
+    peak = 0
 
     async def handle(job):
-        nonlocal most
+        nonlocal peak
         running.add(job.job_id)
-        most = max(most, len(running))
+        peak = max(peak, len(running))
         await asyncio.sleep(0.001)
         running.remove(job.job_id)
 
     report = work(database, handle, list(range(200)), concurrency=concurrency)
     assert report == Report(claimed=200, acked=200)
-    assert most <= concurrency
-    assert most > concurrency // 2
+    assert peak <= concurrency
+    assert peak > concurrency // 2
 
 
-def test_a_handler_whose_lease_is_lost_is_cancelled(database, conn):
-    ends = []
+def test_lost_lease_cancels_handler(database, conn):
+    events = []
     began = threading.Event()
 
     async def handle(job):
         if job.attempt > 1:
-            ends.append("second run")
+            events.append("second run")
             return
         began.set()
         try:
             await asyncio.sleep(60)
         except asyncio.CancelledError:
-            ends.append("cancelled" if job.lost.is_set() else "cancelled, not lost")
+            events.append("cancelled" if job.lost.is_set() else "cancelled, not lost")
             raise
 
     async def act(worker):
         assert await asyncio.to_thread(began.wait, PATIENCE)
         conn.execute("select pgq_sql.cancel(1)")
         async with asyncio.timeout(PATIENCE):
-            while not ends:
+            while not events:
                 await asyncio.sleep(0.01)
         worker.stop()
 
     conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '2 s')")
     report = work(database, handle, ["x"], act)
-    assert ends == ["cancelled"]
+    assert events == ["cancelled"]
     assert report == Report(claimed=1, lost=1)
 
 
-def test_a_handler_that_cancels_itself_is_a_retry(database, conn):
+def test_handler_raising_cancelled_error_is_retried(database, conn):
     async def handle(job):
         if job.attempt == 1:
             raise asyncio.CancelledError
@@ -133,9 +133,7 @@ def test_a_handler_that_cancels_itself_is_a_retry(database, conn):
 
 
 class TestStop:
-    """No new claims; what runs may end, in time; the rest goes back at no cost."""
-
-    def test_it_lets_handlers_end(self, database, conn):
+    def test_waits_for_running_handlers(self, database, conn):
         began = asyncio.Event()
 
         async def handle(_):
@@ -153,16 +151,16 @@ class TestStop:
         assert scalar(conn, "select max(attempt) from pgq_sql.jobs") == 0
 
     @pytest.mark.parametrize("how", ["drain_timeout", "now", "cancel"])
-    def test_it_cancels_those_that_do_not(self, database, conn, how):
+    def test_cancels_unfinished_handlers(self, database, conn, how):
         began = asyncio.Event()
-        ends = []
+        events = []
 
         async def handle(_):
             began.set()
             try:
                 await asyncio.sleep(60)
             finally:
-                ends.append("ended")
+                events.append("ended")
 
         async def main():
             async with AsyncClient(database) as client:
@@ -181,13 +179,13 @@ class TestStop:
                 return worker.report
 
         report = asyncio.run(main())
-        assert ends == ["ended"]
+        assert events == ["ended"]
         assert report.acked == 0
         if how == "drain_timeout":
             assert report == Report(claimed=1, released=1)
             assert scalar(conn, "select attempt from pgq_sql.jobs") == 0
 
-    def test_a_signal(self, database):
+    def test_signal_stops_worker(self, database):
         async def handle(_):
             os.kill(os.getpid(), signal.SIGTERM)
             await asyncio.sleep(0.05)
@@ -202,8 +200,8 @@ class TestStop:
         assert asyncio.run(main()).acked == 1
 
 
-def test_a_signal_while_nothing_happens(tmp_path):
-    """The loop sleeps, and a thread of the worker may be the one that gets the signal."""
+def test_signal_wakes_idle_loop(tmp_path):
+    """The signal may be delivered to a worker thread while the event loop sleeps."""
     program = (
         "import asyncio, sys, pgq_sql\n"
         "async def main():\n"
@@ -216,8 +214,8 @@ def test_a_signal_while_nothing_happens(tmp_path):
         [sys.executable, "-W", "ignore", "-c", program, f"host={tmp_path}"], stderr=subprocess.PIPE
     )
     assert running.stderr is not None
-    with running, running.stderr as told:
-        assert b"database unavailable" in told.readline()  # so it runs, and has its signal handlers
+    with running, running.stderr as stderr:
+        assert b"database unavailable" in stderr.readline()  # the signal handlers are installed
         running.send_signal(signal.SIGTERM)
         try:
             assert running.wait(PATIENCE) == 0
@@ -225,17 +223,17 @@ def test_a_signal_while_nothing_happens(tmp_path):
             running.kill()
 
 
-def test_a_handler_that_holds_the_loop_up_keeps_its_lease(database, conn):
+def test_lease_is_renewed_while_loop_is_blocked(database, conn):
     hold = threading.Event()
 
     async def handle(_):
-        hold.wait(2.2)  # not awaited: no other task of the loop can run
+        hold.wait(2.2)  # blocks the event loop for longer than the lease
 
     conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '2 s')")
     assert work(database, handle, ["x"]) == Report(claimed=1, acked=1)
 
 
-def test_what_cannot_be_a_handler(database):
+def test_rejects_invalid_handlers(database):
     async def main():
         async with AsyncClient(database) as client:
             wrong = {"q": 1}

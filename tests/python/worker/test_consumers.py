@@ -1,4 +1,4 @@
-"""How a worker runs its handlers: weights, limits, exceptions that end a job, batches."""
+"""Consumer options: weights, limits, dead_letter_on and batches."""
 
 import asyncio
 import random
@@ -31,45 +31,45 @@ QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 STATES = "select job_id, state from pgq_sql.all_jobs order by job_id"
 
 
-class TestShares:
+class TestAllocate:
     @pytest.fixture(autouse=True)
     def seeded(self, monkeypatch):
         monkeypatch.setattr(_polling, "random", random.Random(1))
 
-    def sources(self, **consumers):
+    def pollers(self, **consumers):
         return [QueuePoller(name, 5.0, one) for name, one in consumers.items()]
 
-    def many(self, sources, free, rounds=2000):
+    def totals(self, pollers, free, rounds=2000):
         got = Counter()
         for _ in range(rounds):
-            for source, jobs in allocate(sources, free).items():
-                got[source.name] += jobs
+            for poller, jobs in allocate(pollers, free).items():
+                got[poller.name] += jobs
         return got
 
     @pytest.mark.parametrize("free", [1, 3, 100])
-    def test_are_in_proportion_to_weights(self, free):
-        sources = self.sources(heavy=Consumer(print, weight=3), light=Consumer(print))
-        got = self.many(sources, free)
+    def test_proportional_to_weights(self, free):
+        pollers = self.pollers(heavy=Consumer(print, weight=3), light=Consumer(print))
+        got = self.totals(pollers, free)
         assert got.total() == 2000 * free
         assert 0.7 < got["heavy"] / got.total() < 0.8
 
-    def test_a_limit_bounds_them(self):
-        (source,) = sources = self.sources(q=Consumer(print, limit=5))
-        assert allocate(sources, 100) == {source: 5}
-        source.running = 3
-        assert allocate(sources, 100) == {source: 2}
+    def test_bounded_by_limit(self):
+        (poller,) = pollers = self.pollers(q=Consumer(print, limit=5))
+        assert allocate(pollers, 100) == {poller: 5}
+        poller.running = 3
+        assert allocate(pollers, 100) == {poller: 2}
 
-    def test_batches_are_counted_in_handlers(self):
-        (source,) = sources = self.sources(q=BatchConsumer(print, size=30))
-        assert allocate(sources, 2) == {source: 60}
-        assert allocate(sources, 1000) == {source: MAX_CLAIM_SIZE}
+    def test_batch_uses_one_slot(self):
+        (poller,) = pollers = self.pollers(q=BatchConsumer(print, size=30))
+        assert allocate(pollers, 2) == {poller: 60}
+        assert allocate(pollers, 1000) == {poller: MAX_CLAIM_SIZE}
 
-    def test_of_nothing(self):
+    def test_no_queues(self):
         assert allocate([], 3) == {}
 
 
 class TestWeights:
-    def test_decide_while_both_have_work(self, client):
+    def test_apply_while_both_queues_have_jobs(self, client):
         client.create_queue("light")
         order = []
         for queue in ("q", "light"):
@@ -84,12 +84,12 @@ class TestWeights:
             prefetch=0,
         ).run(until_idle=True)
         assert Counter(order) == {"q": 100, "light": 100}
-        # Of the first 100 about 90; 60 is 10 standard deviations away.
+        # The expected count is 90, so 60 is ten standard deviations away.
         assert Counter(order[:100])["q"] > 60
 
 
 class TestLimit:
-    def test_leaves_room_for_others(self, client):
+    def test_leaves_slots_for_other_queues(self, client):
         client.create_queue("r")
         slow, quick = Gate(), Record()
         client.enqueue_many("q", list(range(10)))
@@ -109,8 +109,8 @@ class TestDeadLetterOn:
         ("fatal", "dead"),
         [((LookupError,), ["key"]), ((LookupError, Exception), ["key", "os"])],
     )
-    def test_those_and_their_subclasses(self, client, conn, fatal, dead):
-        """A wish is no failure, whatever classes it belongs to."""
+    def test_matches_subclasses(self, client, conn, fatal, dead):
+        """Retry keeps its meaning even if dead_letter_on lists one of its base classes."""
 
         def handle(job):
             if job.attempt == 1:
@@ -128,7 +128,7 @@ class TestDeadLetterOn:
 
 
 class TestBatches:
-    def test_are_what_was_ready(self, client):
+    def test_contain_ready_jobs(self, client):
         sizes = []
 
         def handle(batch):
@@ -141,7 +141,7 @@ class TestBatches:
         assert worker.run(until_idle=True) == Report(25, 25)
         assert sorted(sizes, reverse=True) == [10, 10, 5]
 
-    def test_are_runs_of_a_group(self, client):
+    def test_by_group(self, client):
         runs = []
         busy = set()
 
@@ -165,8 +165,8 @@ class TestBatches:
             *(("b", [1, 5]), ("c", [2]), (None, [8, 9])),
         ]
 
-    def answers(self, batch):
-        ends = {
+    def results(self, batch):
+        by_payload = {
             "fine": {"did": 1},
             "none": None,
             "retry": Retry(timedelta(hours=1), "later"),
@@ -175,18 +175,18 @@ class TestBatches:
             "error": ValueError("boom"),
             "fatal": KeyError("k"),
         }
-        return [ends[job.payload] for job in batch]
+        return [by_payload[job.payload] for job in batch]
 
     @pytest.mark.parametrize("kind", ["threads", "tasks"])
-    def test_each_job_has_its_end(self, client, database, conn, kind):
+    def test_outcome_per_job(self, client, database, conn, kind):
         async def handle(batch):
-            return self.answers(batch)
+            return self.results(batch)
 
         payloads = ["fine", "none", "retry", "dead", "snooze", "error", "fatal"]
         client.enqueue_many("q", payloads, retry_delay=timedelta(hours=1))
         fatal = (KeyError,)
         if kind == "threads":
-            consumer = BatchConsumer(self.answers, dead_letter_on=fatal)
+            consumer = BatchConsumer(self.results, dead_letter_on=fatal)
             report = Worker(client, {"q": consumer}).run(until_idle=True)
         else:
             report = run_async(database, {"q": BatchConsumer(handle, dead_letter_on=fatal)})
@@ -195,12 +195,12 @@ class TestBatches:
         assert states == ["done", "done", "scheduled", "dead", "scheduled", "scheduled", "dead"]
         assert scalar(conn, "select result from pgq_sql.done_jobs order by job_id") == {"did": 1}
 
-    @pytest.mark.parametrize("answer", [[], [None], "ab", 7, {"a": 1, "b": 2}])
-    def test_an_answer_that_fits_nothing(self, client, conn, answer):
+    @pytest.mark.parametrize("returned", [[], [None], "ab", 7, {"a": 1, "b": 2}])
+    def test_invalid_return_value(self, client, conn, returned):
         client.enqueue_many("q", [1, 2], max_attempts=1)
 
         def handle(_):
-            return answer
+            return returned
 
         Worker(client, {"q": BatchConsumer(handle)}).run(until_idle=True)
         errors = conn.execute(ERRORS).fetchall()
@@ -208,7 +208,7 @@ class TestBatches:
         for (error,) in errors:
             assert str(error).startswith("TypeError: a batch handler must return None or 2 results")
 
-    def test_an_exception_is_that_of_all(self, client):
+    def test_exception_applies_to_every_job(self, client):
         def handle(_):
             raise DeadLetter("all of them")
 
@@ -275,7 +275,7 @@ class TestBatches:
         report = run_async(database, {"q": BatchConsumer(handle)}, concurrency=1)
         assert (report.acked, report.lost, report.retried) == (3, 1, 0)
 
-    def test_those_not_begun_are_given_back(self, client):
+    def test_stop_releases_unstarted_batches(self, client):
         gate = threading.Event()
         started = threading.Event()
 
@@ -296,7 +296,7 @@ class TestBatches:
         assert client.queue_stats("q").ready == 30
 
 
-class TestRefusals:
+class TestValidation:
     @pytest.mark.parametrize("kind", [Consumer, BatchConsumer])
     @pytest.mark.parametrize(
         "options",

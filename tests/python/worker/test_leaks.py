@@ -1,4 +1,4 @@
-"""A worker that has ended leaves nothing: no thread, no connection, no file, no task."""
+"""A stopped worker leaves no threads, connections, file descriptors or tasks behind."""
 
 import asyncio
 import gc
@@ -19,18 +19,18 @@ from support.resources import PATIENCE, files, threads
 from support.servers import wait_until
 from support.workers import listening, messages, running
 
-pytestmark = pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="cannot see its own files")
+pytestmark = pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="requires /dev/fd")
 
 
 @contextmanager
-def nothing_left():
-    """Whatever was opened and started in the block has ended, without the garbage collector."""
+def no_leaks():
+    """Assert that the block's files and threads are released without garbage collection."""
     before = files()
     gc.disable()
     try:
         yield
         deadline = time.monotonic() + PATIENCE
-        # A thread whose end was not waited for takes a moment, and has its files until then.
+        # A thread that was not joined keeps its files until it exits.
         while (left := opened(before)) or threads():
             assert time.monotonic() < deadline, f"left: {threads()}, {left}"
             time.sleep(0.005)
@@ -44,14 +44,14 @@ def opened(before):
 
 @pytest.fixture
 def queue(database, conn):
-    """A queue with jobs for a worker; the answer is where."""
+    """The URI of a database with 20 jobs in queue "q", ready to run."""
     conn.execute("select pgq_sql.create_queue('q', visibility_timeout => '1 min')")
     conn.execute("select pgq_sql.enqueue_many('q', array_fill('1'::jsonb, array[20]))")
     return database
 
 
 def in_threads(dsn, handler, act=None, **options):
-    """A Worker that runs until nothing is left to do, or while somebody acts."""
+    """Run a Worker until it is idle, or until `act` returns."""
     with Client(dsn) as client:
         worker = Worker(client, {"q": handler}, concurrency=4, **options)
         if act is None:
@@ -61,8 +61,8 @@ def in_threads(dsn, handler, act=None, **options):
         return worker.report
 
 
-def in_loop(dsn, handler, act=None, patience=PATIENCE, **options):
-    """An AsyncWorker that runs until nothing is left, or while somebody acts; leaves no task."""
+def in_loop(dsn, handler, act=None, timeout=PATIENCE, **options):
+    """Like `in_threads`, for an AsyncWorker. Also checks that no task is left."""
 
     async def main():
         async with AsyncClient(dsn) as client:
@@ -75,32 +75,32 @@ def in_loop(dsn, handler, act=None, patience=PATIENCE, **options):
                 worker.stop()
                 with suppress(asyncio.CancelledError):
                     await asyncio.wait_for(task, PATIENCE)
-            await until(lambda: asyncio.all_tasks() == {asyncio.current_task()}, patience)
+            await until(lambda: asyncio.all_tasks() == {asyncio.current_task()}, timeout)
         return worker.report
 
     return asyncio.run(main())
 
 
-async def until(condition, patience=PATIENCE):
-    async with asyncio.timeout(patience):
+async def until(condition, timeout=PATIENCE):
+    async with asyncio.timeout(timeout):
         while not condition():
             await asyncio.sleep(0.005)
 
 
 class TestThreads:
     def test_until_idle(self, queue):
-        with nothing_left():
+        with no_leaks():
             assert in_threads(queue, lambda _: None).acked == 20
 
     def test_stop(self, queue):
-        with nothing_left():
+        with no_leaks():
             in_threads(queue, lambda _: None, lambda worker: worker.stop())
 
-    def test_stop_while_it_listens(self, queue, conn):
+    def test_stop_while_listening(self, queue, conn):
         def act(worker):
             wait_until(lambda: worker.report.acked == 20 and listening(conn), PATIENCE)
 
-        with nothing_left():
+        with no_leaks():
             in_threads(queue, lambda _: None, act)
 
     def test_failing_handlers(self, queue):
@@ -108,12 +108,12 @@ class TestThreads:
             with job.transaction() as conn:
                 conn.execute("select no such thing")
 
-        with nothing_left():
+        with no_leaks():
             assert in_threads(queue, handle).retried == 20
 
     @pytest.mark.parametrize("how", ["stop", "at once"])
-    def test_a_handler_that_hangs(self, queue, how):
-        """Its thread, and the connection that it holds, end when it does."""
+    def test_hanging_handler(self, queue, how):
+        """The handler's thread and connection are released when it returns."""
         late, began = threading.Event(), threading.Event()
 
         def handle(job):
@@ -126,7 +126,7 @@ class TestThreads:
             worker.stop(now=how == "at once")
 
         handlers = {f"pgq-handler-{number}" for number in range(1, 5)}
-        with nothing_left():
+        with no_leaks():
             try:
                 report = in_threads(queue, handle, act, drain_timeout=timedelta(seconds=0.05))
                 assert (report.left if how == "at once" else report.released) > 0
@@ -135,15 +135,15 @@ class TestThreads:
             finally:
                 late.set()
 
-    def test_no_database_from_the_start(self, tmp_path, caplog):
+    def test_database_unavailable_at_start(self, tmp_path, caplog):
         def act(worker):
             wait_until(lambda: caplog.records, PATIENCE)
 
-        with nothing_left():
+        with no_leaks():
             in_threads(f"host={tmp_path}", lambda _: None, act)
 
     @pytest.mark.usefixtures("queue")
-    def test_database_away(self, proxy, caplog):
+    def test_database_outage(self, proxy, caplog):
         gate = threading.Event()
         started = []
 
@@ -152,19 +152,19 @@ class TestThreads:
             gate.wait(PATIENCE)
 
         def act(_):
-            # All threads are in a handler: no other begins before the database is away.
+            # Occupy every thread, so that no job is acked before the outage.
             wait_until(lambda: len(started) == 4, PATIENCE)
             proxy.refuse()
             assert proxy.cut() > 0
             gate.set()
             wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
 
-        with nothing_left():
+        with no_leaks():
             report = in_threads(proxy.dsn, handle, act, drain_timeout=timedelta(seconds=0.5))
         assert (report.claimed > 0, report.acked) == (True, 0)
 
     @pytest.mark.usefixtures("queue")
-    def test_a_deaf_network(self, proxy):
+    def test_unresponsive_network(self, proxy):
         gate = threading.Event()
         started = []
 
@@ -174,17 +174,17 @@ class TestThreads:
 
         def act(worker):
             wait_until(lambda: started, PATIENCE)
-            proxy.go_deaf()
+            proxy.blackhole_all()
             worker.stop(now=True)
 
-        with nothing_left():
+        with no_leaks():
             try:
                 in_threads(proxy.to(connect_timeout=2), handle, act)
             finally:
                 gate.set()
 
     def test_no_such_queue(self, queue):
-        with nothing_left(), pytest.raises(Exception, match="nowhere"), Client(queue) as client:
+        with no_leaks(), pytest.raises(Exception, match="nowhere"), Client(queue) as client:
             Worker(client, {"nowhere": lambda _: None}).run(until_idle=True)
 
     def test_an_exception_in_the_loop(self, queue, monkeypatch):
@@ -192,11 +192,11 @@ class TestThreads:
             raise KeyboardInterrupt
 
         monkeypatch.setattr(Dispatcher, "_sleep", interrupt)
-        with nothing_left(), pytest.raises(KeyboardInterrupt):
+        with no_leaks(), pytest.raises(KeyboardInterrupt):
             in_threads(queue, lambda _: None)
 
     @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
-    def test_fifty_one_after_another(self, queue, runs):
+    def test_repeated_runs(self, queue, runs):
         seen = set()
         for _ in range(runs):
             in_threads(queue, lambda _: None)
@@ -205,15 +205,15 @@ class TestThreads:
         assert len(seen) == 1, seen
 
     @pytest.mark.parametrize("count", [3, pytest.param(20, marks=pytest.mark.slow)])
-    def test_twenty_at_once(self, queue, count):
-        with nothing_left(), ThreadPoolExecutor(count) as pool, Client(queue) as client:
+    def test_concurrent_workers(self, queue, count):
+        with no_leaks(), ThreadPoolExecutor(count) as pool, Client(queue) as client:
             workers = [Worker(client, {"q": lambda _: None}, concurrency=1) for _ in range(count)]
-            ends = [pool.submit(worker.run) for worker in workers]
+            futures = [pool.submit(worker.run) for worker in workers]
             wait_until(lambda: sum(one.report.acked for one in workers) == 20, PATIENCE)
             for worker in workers:
                 worker.stop()
-            for end in ends:
-                end.result(PATIENCE)
+            for future in futures:
+                future.result(PATIENCE)
 
 
 class TestCoroutines:
@@ -221,12 +221,12 @@ class TestCoroutines:
         async def handle(job):
             await asyncio.sleep(0)
 
-        with nothing_left():
+        with no_leaks():
             assert in_loop(queue, handle).acked == 20
 
     @pytest.mark.parametrize("how", ["stop", "at once", "cancel"])
     def test_stop(self, queue, how):
-        """With handlers that hold a connection, and clean up when they are cancelled."""
+        """The handlers hold connections, which they release when cancelled."""
         started = []
 
         async def handle(job):
@@ -242,11 +242,11 @@ class TestCoroutines:
             else:
                 worker.stop(now=how == "at once")
 
-        with nothing_left():
+        with no_leaks():
             in_loop(queue, handle, act, 10, concurrency=4, drain_timeout=timedelta(seconds=0.05))
 
-    def test_a_handler_that_hangs(self, queue, monkeypatch):
-        """It does not even hear that it is cancelled: it ends when it likes."""
+    def test_hanging_handler(self, queue, monkeypatch):
+        """The handler ignores cancellation and outlives the worker."""
         monkeypatch.setattr("pgq_sql.worker._async_runner.CANCEL_TIMEOUT", 0.1)
         started = []
 
@@ -272,11 +272,11 @@ class TestCoroutines:
                 late.set()
                 await until(lambda: asyncio.all_tasks() == {asyncio.current_task()})
 
-        with nothing_left():
+        with no_leaks():
             asyncio.run(main())
 
     @pytest.mark.usefixtures("queue")
-    def test_database_away(self, proxy):
+    def test_database_outage(self, proxy):
         started = []
 
         async def handle(job):
@@ -288,11 +288,11 @@ class TestCoroutines:
             await asyncio.to_thread(proxy.refuse)
             await asyncio.to_thread(proxy.cut)
 
-        with nothing_left():
+        with no_leaks():
             in_loop(proxy.dsn, handle, act, drain_timeout=timedelta(seconds=0.2))
 
     @pytest.mark.parametrize("runs", [3, pytest.param(50, marks=pytest.mark.slow)])
-    def test_fifty_one_after_another(self, queue, runs):
+    def test_repeated_runs(self, queue, runs):
         async def handle(job):
             await asyncio.sleep(0)
 
@@ -308,10 +308,10 @@ class TestCoroutines:
                     assert asyncio.all_tasks() == {asyncio.current_task()}
             assert len(seen) == 1, seen
 
-        with nothing_left():
+        with no_leaks():
             asyncio.run(main())
 
-    def test_threads_of_the_loop_are_left_to_the_application(self, queue):
+    def test_does_not_use_default_executor(self, queue):
         async def handle(job):
             await asyncio.sleep(0)
 
@@ -338,32 +338,32 @@ class TestCoroutines:
 warns = partial(pytest.warns, ResourceWarning, match="was deleted while still open")
 
 
-class TestClientsThatNobodyCloses:
-    """A warning, as for a file; the connection is closed all the same."""
+class TestUnclosedClients:
+    """An unclosed client emits a ResourceWarning, and its connection is closed."""
 
-    def test_a_client(self, database):
+    def test_client(self, database):
         def used():
             client = Client(database)
             client.schema_version()
             return client
 
-        with nothing_left(), warns():
+        with no_leaks(), warns():
             collect([used()])
 
-    def test_an_async_client(self, database):
+    def test_async_client(self, database):
         async def used():
             client = AsyncClient(database)
             await client.schema_version()
             return client
 
-        with nothing_left(), warns():
+        with no_leaks(), warns():
             collect([asyncio.run(used())])
 
-    def test_one_that_was_never_used(self):
+    def test_unused_client(self):
         client = Client("postgresql://x/y")
         collect([client, AsyncClient("postgresql://x/y"), Worker(client, {"q": lambda _: None})])
 
 
-def collect(things):
-    things.clear()
+def collect(objects):
+    objects.clear()
     gc.collect()

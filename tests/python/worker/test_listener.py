@@ -1,4 +1,4 @@
-"""Where LISTEN hears nothing, or is refused: the worker polls, says so once, and leaves no lock."""
+"""If LISTEN does not work, the worker polls, logs one warning and takes no idle lock."""
 
 import logging
 import threading
@@ -17,7 +17,7 @@ from support.workers import NEVER, PATIENCE, Record, listening, messages, runnin
 
 @pytest.fixture
 def elsewhere(server, template):
-    """A database with the same queue, to which nobody's notifications go."""
+    """A second database with the same queue, which receives none of the test's notifications."""
     with server.database(template) as name:
         dsn = server.dsn(name, server.owner)
         with Client(dsn) as client:
@@ -25,10 +25,10 @@ def elsewhere(server, template):
         yield dsn
 
 
-def test_a_listener_that_hears_nothing(client, elsewhere, monkeypatch, caplog):
+def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, caplog):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
     monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
-    tries = []
+    lock_counts = []
     record = Record()
     worker = Worker(
         client, {"q": record}, poll_interval=timedelta(seconds=0.05), listener_dsn=elsewhere
@@ -38,23 +38,23 @@ def test_a_listener_that_hears_nothing(client, elsewhere, monkeypatch, caplog):
     with psycopg.connect(elsewhere, autocommit=True) as conn:
 
         def connect_listener():
-            tries.append(len(listening(conn)))
+            lock_counts.append(len(listening(conn)))
             return connect()
 
         monkeypatch.setattr(worker, "_connect_listener", connect_listener)
         with running(worker):
             client.enqueue_many("q", [1, 2, 3])
             record.wait(3)
-            wait_until(lambda: len(tries) > 3, PATIENCE)
-    # Nor was a lock taken that nobody would answer for.
-    assert set(tries) == {0}
+            wait_until(lambda: len(lock_counts) > 3, PATIENCE)
+    # No idle lock was held at any reconnect.
+    assert set(lock_counts) == {0}
     assert messages(caplog.records, logging.WARNING) == [
         "cannot listen, falling back to polling: NotSupportedError:"
         " the test notification did not arrive; behind a pooler, set listener_dsn"
     ]
 
 
-def test_listens_as_soon_as_it_hears(client, conn, database, elsewhere, monkeypatch, caplog):
+def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypatch, caplog):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
     monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
     record = Record()
@@ -64,24 +64,24 @@ def test_listens_as_soon_as_it_hears(client, conn, database, elsewhere, monkeypa
     with running(worker):
         wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
         monkeypatch.setattr(worker, "_listener_dsn", database)
-        # A notification may take longer again.
+        # Give the next probe enough time on a loaded machine.
         monkeypatch.setattr(_listener, "HEARS_WITHIN", PATIENCE)
         wait_until(lambda: listening(conn), PATIENCE)
         client.enqueue("q")
         record.wait(1)
 
 
-def test_ends_while_it_waits_for_a_notification(client, elsewhere, monkeypatch):
+def test_stops_during_probe(client, elsewhere, monkeypatch):
     monkeypatch.setattr(_listener, "HEARS_WITHIN", NEVER)
-    trial = "select from pg_stat_activity where query like 'listen %trial%' and state = 'idle'"
+    probing = "select from pg_stat_activity where query like 'listen %trial%' and state = 'idle'"
     worker = Worker(client, {"q": Record()}, listener_dsn=elsewhere)
     with psycopg.connect(elsewhere, autocommit=True) as conn, running(worker):
-        wait_until(lambda: conn.execute(trial).fetchall(), PATIENCE)
+        wait_until(lambda: conn.execute(probing).fetchall(), PATIENCE)
     assert "pgq-listener" not in {thread.name for thread in threading.enumerate()}
 
 
 @pytest.mark.slow
-def test_on_a_standby(request, caplog):
+def test_standby_rejects_listen(request, caplog):
     bindir = bindir_for(request.config.stash[CHOICE])
     if bindir is None:
         pytest.skip("no server to make a standby of")

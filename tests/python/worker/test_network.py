@@ -1,4 +1,4 @@
-"""The workers when connections are cut, refused or slow: no job is lost, none is done twice."""
+"""Workers neither lose nor repeat jobs when connections are cut, refused or slow."""
 
 import logging
 import random
@@ -70,7 +70,7 @@ class TestCut:
     @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
     @pytest.mark.parametrize("carried_out", [True, False])
     def test_a_claim_in_flight(self, client, conn, proxy, kind, then, carried_out):
-        """What was claimed for nobody comes back when its lease ends."""
+        """If the response to a claim is lost, its jobs run after their leases expire."""
         work = Work()
         client.enqueue_many("q", list(range(10)), visibility_timeout=SECOND)
         trap = proxy.trap(".claim(", carried_out=carried_out, then=then)
@@ -87,7 +87,7 @@ class TestCut:
     @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
     @pytest.mark.parametrize("carried_out", [True, False])
     def test_an_ack_in_flight(self, client, conn, proxy, kind, then, carried_out):
-        """It is sent again: done is done, also if the first one was heard."""
+        """The ack is resent and counted once, whether or not the first was committed."""
         work = Work()
         client.enqueue_many("q", list(range(4)))
         trap = proxy.trap("ack_many", carried_out=carried_out, then=then, times=2)
@@ -112,13 +112,13 @@ class TestRefused:
             wait_until(lambda: len(messages(caplog.records, logging.DEBUG)) >= 4, PATIENCE)
             proxy.accept()
             worker.wait(acked=1)
-            wait_until(lambda: told(caplog) == (1, 1), PATIENCE)
+            wait_until(lambda: outage_logs(caplog) == (1, 1), PATIENCE)
         assert set(work.runs.values()) == {1}
-        assert told(caplog) == (1, 1)
+        assert outage_logs(caplog) == (1, 1)
 
     @async_in_lab
-    def test_each_outage_is_told_once(self, client, proxy, kind, caplog):
-        """All parts of the worker fail and recover: one warning, and one line at the end."""
+    def test_each_outage_is_logged_once(self, client, proxy, kind, caplog):
+        """Several components fail, but the start and the end are each logged once."""
         caplog.set_level(logging.DEBUG, "pgq_sql.worker")
         work = Work()
         work.go.clear()
@@ -139,30 +139,29 @@ class TestRefused:
                     threading.Event().wait(0.01)
                 proxy.accept()
                 wait_until(lambda: messages(caplog.records, logging.INFO), PATIENCE)
-                assert told(caplog) == (1, 1), f"outage {outages}"
+                assert outage_logs(caplog) == (1, 1), f"outage {outages}"
             work.go.set()
             worker.wait(acked=2)
         assert set(work.runs.values()) == {1}
         assert worker.report.lost == 0
 
 
-def told(caplog):
-    """How many warnings, and how many lines that it is over."""
+def outage_logs(caplog):
+    """Return the numbers of logged outage starts and outage ends."""
     started = messages(caplog.records, logging.WARNING)
-    # Beside them it tells what it is and does.
-    over = [one for one in messages(caplog.records, logging.INFO) if one.startswith("database ")]
+    # Skip the worker's start-up line.
+    ended = [one for one in messages(caplog.records, logging.INFO) if one.startswith("database ")]
     assert all(
         message.startswith("database unavailable, retrying: OperationalError: ")
         for message in started
     )
-    assert all(message.startswith("database available again after") for message in over)
-    return len(started), len(over)
+    assert all(message.startswith("database available again after") for message in ended)
+    return len(started), len(ended)
 
 
 @pytest.mark.slow
 @both
-def test_slow(client, conn, proxy, kind):
-    """Each way takes 200 ms."""
+def test_high_latency(client, conn, proxy, kind):
     proxy.delays = 0.2, 0.2
     work = Work(transaction=True)
     client.enqueue_many("q", list(range(20)))
@@ -177,30 +176,30 @@ def test_slow(client, conn, proxy, kind):
 @pytest.mark.slow
 @both
 @pytest.mark.parametrize("seed", [1, 2])
-def test_anything(client, conn, proxy, kind, seed):
-    """Faults of all kinds, one upon the other, then quiet: each job has its effect once."""
-    chance = random.Random(seed)
+def test_random_faults(client, conn, proxy, kind, seed):
+    """Each job has exactly one effect after a series of overlapping faults."""
+    rng = random.Random(seed)
     count = 400
     client.enqueue_many("q", list(range(count)), visibility_timeout=2 * SECOND, max_attempts=1000)
     work = Work(transaction=True)
     statements = (".claim(", "ack_many", "heartbeat_many", "COMMIT", "BEGIN", "require_lease")
     with at_work(kind, proxy.dsn, work, concurrency=8, prefetch=8) as worker:
         for _ in range(60):
-            match chance.randrange(5):
+            match rng.randrange(5):
                 case 0:
-                    proxy.cut(reset=chance.random() < 0.5)
+                    proxy.cut(reset=rng.random() < 0.5)
                 case 1:
                     proxy.refuse()
-                    proxy.cut(chance.choice(statements))
+                    proxy.cut(rng.choice(statements))
                 case 2 | 3:
                     proxy.trap(
-                        chance.choice(statements),
-                        carried_out=chance.random() < 0.7,
-                        then=chance.choice(["reset", "end"]),
+                        rng.choice(statements),
+                        carried_out=rng.random() < 0.7,
+                        then=rng.choice(["reset", "end"]),
                     )
                 case 4:
-                    proxy.delays = chance.random() / 20, chance.random() / 20
-            threading.Event().wait(chance.random() / 10)
+                    proxy.delays = rng.random() / 20, rng.random() / 20
+            threading.Event().wait(rng.random() / 10)
             proxy.accept()
         proxy.disarm()
         proxy.delays = 0.0, 0.0
@@ -211,8 +210,8 @@ def test_anything(client, conn, proxy, kind, seed):
 
 
 @pytest.mark.slow
-def test_what_is_tried_again_happens_once(database, proxy):
-    """`make lab ARGS=network` goes on for minutes."""
+def test_resent_enqueue_with_dedup_key_runs_once(database, proxy):
+    """A short version of `make lab ARGS=network`."""
     run = Retrying(database, proxy, seed=1)
 
     assert run.run(3) == {"lost": 0, "done twice": 0}
@@ -221,6 +220,6 @@ def test_what_is_tried_again_happens_once(database, proxy):
 
 
 @pytest.mark.slow
-def test_without_a_key_it_may_happen_twice(database, proxy):
-    """So the run above would notice."""
+def test_resent_enqueue_without_dedup_key_can_run_twice(database, proxy):
+    """Shows that the previous test can detect duplicates."""
     assert Retrying(database, proxy, seed=1, keyed=False).run(3)["done twice"]

@@ -1,4 +1,4 @@
-"""Answers that the network swallows: what was carried out counts once, what was not is redone."""
+"""Lost responses: a committed call counts once, and an uncommitted one is repeated."""
 
 import asyncio
 from contextlib import closing
@@ -24,7 +24,7 @@ QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND, "max_attempts": 3}
 either_way = pytest.mark.parametrize("carried_out", [True, False])
 
 
-def first_run(error):
+def raise_on_first_attempt(error):
     def act(job):
         if job.attempt == 1:
             raise error
@@ -32,17 +32,17 @@ def first_run(error):
     return act
 
 
-class TestEnds:
-    """The other ends of a run than an ack; `test_network` has that."""
+class TestSettlements:
+    """Settlements other than ack, which `test_network` covers."""
 
     @async_in_lab
     @either_way
     @pytest.mark.parametrize("error", [ValueError(), Retry()], ids=["error", "Retry"])
     def test_retry(self, client, conn, proxy, kind, error, carried_out):
-        """It costs one attempt, not two."""
+        """A resent retry uses only one attempt."""
         client.enqueue("q")
         trap = proxy.trap("retry_many", carried_out=carried_out)
-        work = Work(act=first_run(error))
+        work = Work(act=raise_on_first_attempt(error))
         with at_work(kind, proxy.dsn, work) as worker:
             trap.wait()
             worker.wait(acked=1)
@@ -54,10 +54,10 @@ class TestEnds:
     @async_in_lab
     @either_way
     def test_last_retry(self, client, conn, proxy, kind, carried_out):
-        """After it the job is dead, and counted as such."""
+        """A resent retry on the last attempt counts as dead."""
         client.enqueue("q", max_attempts=1)
         trap = proxy.trap("retry_many", carried_out=carried_out)
-        with at_work(kind, proxy.dsn, Work(act=first_run(ValueError("no")))) as worker:
+        with at_work(kind, proxy.dsn, Work(act=raise_on_first_attempt(ValueError("no")))) as worker:
             trap.wait()
             worker.wait(dead=1)
         report = worker.report
@@ -71,7 +71,7 @@ class TestEnds:
     def test_dead_letter(self, client, conn, proxy, kind, carried_out):
         client.enqueue("q")
         trap = proxy.trap("dead_letter_many", carried_out=carried_out)
-        with at_work(kind, proxy.dsn, Work(act=first_run(DeadLetter("no")))) as worker:
+        with at_work(kind, proxy.dsn, Work(act=raise_on_first_attempt(DeadLetter("no")))) as worker:
             trap.wait()
             worker.wait(dead=1)
         assert (worker.report.claimed, worker.report.lost) == (1, 0)
@@ -83,7 +83,9 @@ class TestEnds:
     def test_snooze(self, client, conn, proxy, kind, carried_out):
         client.enqueue("q")
         trap = proxy.trap("release_many", carried_out=carried_out)
-        with at_work(kind, proxy.dsn, Work(act=first_run(Snooze(timedelta(hours=1))))) as worker:
+        with at_work(
+            kind, proxy.dsn, Work(act=raise_on_first_attempt(Snooze(timedelta(hours=1))))
+        ) as worker:
             trap.wait()
             worker.wait(released=1)
         assert (worker.report.claimed, worker.report.lost) == (1, 0)
@@ -94,8 +96,8 @@ class TestTransaction:
     """`job.transaction()`: business effect and ack commit together."""
 
     @both
-    def test_the_commit_was_carried_out(self, client, conn, proxy, kind):
-        """The effect is there once, the job is gone, and nothing runs again."""
+    def test_commit_response_lost(self, client, conn, proxy, kind):
+        """The job has one effect and does not run again."""
         client.enqueue_many("q", list(range(3)))
         trap = proxy.trap("COMMIT", carried_out=True, times=3)
         work = Work(transaction=True)
@@ -110,8 +112,8 @@ class TestTransaction:
 
     @both
     @pytest.mark.parametrize("text", ["require_lease", "insert into effects", ".ack(", "COMMIT"])
-    def test_the_commit_did_not_come_through(self, client, conn, proxy, kind, text):
-        """Neither effect nor ack: the job runs again."""
+    def test_connection_lost_before_commit(self, client, conn, proxy, kind, text):
+        """The effect and the ack are rolled back, and the job runs again."""
         client.enqueue_many("q", list(range(3)))
         trap = proxy.trap(text, carried_out=False, times=2)
         work = Work(transaction=True)
@@ -126,36 +128,36 @@ class TestTransaction:
 
 
 def produce(kind, dsn, count, **options):
-    """Enqueue some jobs, each by a call of its own; what was answered, or raised."""
+    """Call enqueue `count` times, and return each result or connection error."""
 
     async def produce_async():
-        answers = []
+        results = []
         async with AsyncClient(dsn) as client:
             for number in range(count):
                 try:
-                    answers.append(await client.enqueue("q", number, **options))
+                    results.append(await client.enqueue("q", number, **options))
                 except psycopg.OperationalError as error:
-                    answers.append(error)
-        return answers
+                    results.append(error)
+        return results
 
     if kind == "async":
         return asyncio.run(produce_async())
-    answers = []
+    results = []
     with Client(dsn) as client:
         for number in range(count):
             try:
-                answers.append(client.enqueue("q", number, **options))
+                results.append(client.enqueue("q", number, **options))
             except psycopg.OperationalError as error:
-                answers.append(error)
-    return answers
+                results.append(error)
+    return results
 
 
 @pytest.mark.usefixtures("client")
 class TestEnqueue:
     @both
     @either_way
-    def test_alone(self, conn, proxy, kind, carried_out):
-        """The caller learns that nothing is known; the next call has a new connection."""
+    def test_without_a_dedup_key(self, conn, proxy, kind, carried_out):
+        """The caller gets a connection error, and the next call reconnects."""
         proxy.trap(".enqueue(", carried_out=carried_out)
         first, second = produce(kind, proxy.dsn, 2)
         assert isinstance(first, psycopg.OperationalError)
@@ -165,7 +167,7 @@ class TestEnqueue:
     @both
     @either_way
     def test_with_a_dedup_key(self, conn, proxy, kind, carried_out):
-        """With a key the call can be made again, whatever became of the first."""
+        """A dedup key makes it safe to repeat the call."""
         proxy.trap(".enqueue(", carried_out=carried_out)
         first, second = produce(kind, proxy.dsn, 2, dedup_key="k")
         assert isinstance(first, psycopg.OperationalError)
@@ -175,7 +177,7 @@ class TestEnqueue:
 
     @either_way
     def test_in_the_callers_transaction(self, client, conn, proxy, carried_out):
-        """Business row and job are both there, or both not."""
+        """The application's row and the job commit atomically."""
         trap = proxy.trap("COMMIT", carried_out=carried_out)
         with closing(psycopg.connect(proxy.dsn)) as mine:
             mine.execute("insert into effects values (0)")
@@ -183,6 +185,6 @@ class TestEnqueue:
             with pytest.raises(psycopg.OperationalError):
                 mine.commit()
         trap.wait()
-        there = 1 if carried_out else 0
-        assert len(states(conn)) == there
-        assert len(effects(conn)) == there
+        expected = 1 if carried_out else 0
+        assert len(states(conn)) == expected
+        assert len(effects(conn)) == expected

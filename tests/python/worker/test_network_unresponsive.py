@@ -1,7 +1,7 @@
-"""The workers when nobody answers: packets are taken, connections stay open, and that is all.
+"""Workers whose connections stay open but receive no responses.
 
-So it is with a pooler whose server is gone, or a server whose disk hangs. TCP's own timeouts see
-nothing of it, because everything that is sent is received.
+This happens when a pooler loses its server or a server's disk hangs. TCP timeouts do not detect it,
+because every packet is acknowledged.
 """
 
 import logging
@@ -29,7 +29,7 @@ from support.servers import wait_until
 from support.workers import NEVER, SECOND, listening, messages
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
-QUICK = {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1}
+TCP_TIMEOUTS = {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1}
 
 
 @pytest.fixture(autouse=True)
@@ -40,72 +40,70 @@ def short_timeouts(monkeypatch, set_call_timeout):
 
 @pytest.fixture
 def no_call_timeout(short_timeouts, set_call_timeout):
-    """It is not for the time that an answer may take that a call is given up."""
+    """Disables the call timeout, so that another mechanism must abort the call."""
     set_call_timeout(NEVER)
 
 
 @async_in_lab
-def test_at_the_start(client, proxy, kind, caplog):
-    """The time to connect in is bounded, and it tries again."""
+def test_connect_times_out_and_is_retried(client, proxy, kind, caplog):
     client.enqueue("q")
-    proxy.go_deaf()
+    proxy.blackhole_all()
     work = Work()
-    with at_work(kind, proxy.to(**QUICK), work) as worker, restoring(proxy):
+    with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
         wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
-        proxy.hear()
+        proxy.restore()
         worker.wait(acked=1)
     assert worker.report.lost == 0
 
 
 class TestHalfOpen:
-    """A call is made on a connection that worked before, and is never answered."""
+    """An established connection stops responding during a call."""
 
     @async_in_lab
-    def test_a_claim(self, client, proxy, kind, caplog):
+    def test_claim(self, client, proxy, kind, caplog):
         caplog.set_level(logging.INFO, "pgq_sql.worker")
-        trap = proxy.trap(".claim(", carried_out=False, then="deaf")
+        trap = proxy.trap(".claim(", carried_out=False, then="blackhole")
         work = Work()
-        with at_work(kind, proxy.to(**QUICK), work) as worker, restoring(proxy):
+        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
             trap.wait()
             client.enqueue("q")
             wait_until(lambda: worker.report.acked, PATIENCE)
-            # An outage; or, since other connections are answered, a claim that cannot be made.
-            told = [messages(caplog.records, level) for level in (logging.WARNING, logging.ERROR)]
-            assert sum(map(len, told)) == 1
+            # The worker logs an outage or, since other connections work, a failed claim.
+            logged = [messages(caplog.records, level) for level in (logging.WARNING, logging.ERROR)]
+            assert sum(map(len, logged)) == 1
 
     @async_in_lab
     @pytest.mark.parametrize("carried_out", [True, False])
-    def test_an_ack(self, client, conn, proxy, kind, carried_out):
-        trap = proxy.trap("ack_many", carried_out=carried_out, then="deaf")
+    def test_ack(self, client, conn, proxy, kind, carried_out):
+        trap = proxy.trap("ack_many", carried_out=carried_out, then="blackhole")
         work = Work()
         client.enqueue("q")
-        with at_work(kind, proxy.to(**QUICK), work) as worker, restoring(proxy):
+        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
             trap.wait()
             wait_until(lambda: worker.report.acked, PATIENCE)
         all_done(conn)
         assert (worker.report.claimed, worker.report.lost) == (1, 0)
 
     @both
-    def test_a_handler_learns_that_its_lease_has_run_out(self, client, proxy, kind):
-        """The clock tells it, though the renewal hangs."""
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="deaf", times=1000)
+    def test_lease_expires_on_local_clock(self, client, proxy, kind):
+        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole", times=1000)
         work = Work()
         work.go.clear()
         client.enqueue("q", visibility_timeout=SECOND)
-        with at_work(kind, proxy.to(**QUICK), work), restoring(proxy):
+        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work), restoring(proxy):
             trap.wait()
             wait_until(lambda: work.lost, PATIENCE)
 
     @async_in_lab
     @pytest.mark.usefixtures("no_call_timeout")
-    def test_a_renewal(self, client, proxy, kind):
-        """It is given up while the lease lives, and done on another connection."""
+    def test_renewal(self, client, proxy, kind):
+        """The renewal is aborted and repeated on another connection before the lease expires."""
         client.enqueue_many("q", [1, 2], visibility_timeout=4 * SECOND)
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="deaf")
+        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole")
         work = Work()
         work.go.clear()
         with (
-            at_work(kind, proxy.to(**QUICK), work, drain_timeout=timedelta(seconds=0.5)),
+            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)),
             restoring(proxy),
         ):
             trap.wait()
@@ -114,22 +112,24 @@ class TestHalfOpen:
             work.go.set()
 
     @async_in_lab
-    def test_all_of_them(self, client, conn, proxy, kind, caplog):
-        """It comes back by itself when new connections are answered."""
+    def test_all_connections(self, client, conn, proxy, kind, caplog):
+        """The worker recovers as soon as new connections work."""
         work = Work()
         with (
-            at_work(kind, proxy.to(**QUICK), work, poll_interval=timedelta(seconds=0.05)) as worker,
+            at_work(
+                kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=0.05)
+            ) as worker,
             restoring(proxy),
         ):
             wait_until(lambda: listening(conn), PATIENCE)
-            proxy.go_deaf()
+            proxy.blackhole_all()
             client.enqueue("q")
             wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
-            proxy.hear()
+            proxy.restore()
             wait_until(lambda: worker.report.acked, PATIENCE)
 
 
-ASKS = """\
+CANCEL_SCRIPT = """\
 import sys, psycopg
 from pgq_sql._db import _socket_abort
 from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
@@ -142,14 +142,14 @@ try:
     with CallTimeout(Watchdog(), 0.1).guard(conn):
         conn.execute("select 1")
 except NoResponse:
-    print("given up", flush=True)
+    print("aborted", flush=True)
 """
 
 
-def test_asking_the_server_to_stop_holds_nobody_up(proxy):
-    """That goes over a new connection, on which no answer comes either."""
+def test_unanswered_cancel_request_does_not_block(proxy):
+    """Runs in a subprocess, because a blocking cancel request would stall the interpreter."""
     process = subprocess.Popen(
-        [sys.executable, "-c", ASKS, proxy.dsn],
+        [sys.executable, "-c", CANCEL_SCRIPT, proxy.dsn],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -157,9 +157,9 @@ def test_asking_the_server_to_stop_holds_nobody_up(proxy):
     assert process.stdout is not None
     try:
         assert process.stdout.readline() == "connected\n"
-        proxy.go_deaf()
+        proxy.blackhole_all()
         out, _ = process.communicate("\n", timeout=PATIENCE)
-        assert out == "given up\n"
+        assert out == "aborted\n"
     finally:
         process.kill()
         process.communicate()
@@ -167,32 +167,34 @@ def test_asking_the_server_to_stop_holds_nobody_up(proxy):
 
 @pytest.mark.usefixtures("client")
 class TestListener:
-    """Its connection alone is half-open."""
+    """Only the listener's connection is half-open."""
 
     @async_in_lab
-    def test_polling_goes_on(self, client, conn, proxy, kind, monkeypatch):
+    def test_polling_continues(self, client, conn, proxy, kind, monkeypatch):
         monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
         work = Work()
         with (
-            at_work(kind, proxy.to(**QUICK), work, poll_interval=timedelta(seconds=0.1)) as worker,
+            at_work(
+                kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=0.1)
+            ) as worker,
             restoring(proxy),
         ):
             wait_until(lambda: listening(conn), PATIENCE)
-            assert proxy.deafen("wait_begin") == 1
+            assert proxy.blackhole("wait_begin") == 1
             client.enqueue_many("q", list(range(3)))
             worker.wait(acked=3)
 
     @async_in_lab
-    def test_it_listens_again(self, conn, proxy, kind, monkeypatch):
+    def test_reconnects(self, conn, proxy, kind, monkeypatch):
         monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
         work = Work()
         with (
-            at_work(kind, proxy.to(**QUICK), work, poll_interval=timedelta(seconds=NEVER)),
+            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=NEVER)),
             restoring(proxy),
         ):
             wait_until(lambda: listening(conn), PATIENCE)
             before = listening(conn)
-            assert proxy.deafen("wait_begin") == 1
+            assert proxy.blackhole("wait_begin") == 1
             wait_until(lambda: set(listening(conn)) - set(before), PATIENCE)
 
 
@@ -211,14 +213,14 @@ class TestTransaction:
             ("COMMIT", True),
         ],
     )
-    def test_with_a_timeout(self, client, conn, proxy, kind, text, carried_out):
-        """The handler's time is over, and the job runs again unless it was done."""
+    def test_handler_timeout(self, client, conn, proxy, kind, text, carried_out):
+        """After the timeout the job runs again, unless its transaction had committed."""
         done = text == "COMMIT" and carried_out
         client.enqueue("q")
-        trap = proxy.trap(text, carried_out=carried_out, then="deaf")
+        trap = proxy.trap(text, carried_out=carried_out, then="blackhole")
         work = Work(transaction=True)
         options = {"timeout": SECOND, "drain_timeout": timedelta(seconds=0.5)}
-        with at_work(kind, proxy.to(**QUICK), work, **options), restoring(proxy):
+        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work, **options), restoring(proxy):
             trap.wait()
             wait_until(lambda: done or len(work.jobs) > 1, PATIENCE)
             all_done(conn)
@@ -234,12 +236,12 @@ class TestTransaction:
             "COMMIT",
         ],
     )
-    def test_without(self, client, proxy, kind, text):
+    def test_call_timeout(self, client, proxy, kind, text):
         client.enqueue("q")
-        trap = proxy.trap(text, carried_out=False, then="deaf")
+        trap = proxy.trap(text, carried_out=False, then="blackhole")
         work = Work(transaction=True)
         with (
-            at_work(kind, proxy.to(**QUICK), work, drain_timeout=timedelta(seconds=0.5)),
+            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)),
             restoring(proxy),
         ):
             trap.wait()
@@ -248,15 +250,17 @@ class TestTransaction:
 
 @pytest.mark.usefixtures("client")
 class TestStop:
-    """The worker ends when it is told to, whatever it waits for."""
+    """`stop` ends the worker even while a call hangs."""
 
     @async_in_lab
     @pytest.mark.parametrize("now", [True, False])
     def test_while_a_claim_hangs(self, proxy, kind, now):
-        trap = proxy.trap(".claim(", carried_out=False, then="deaf", times=1000)
+        trap = proxy.trap(".claim(", carried_out=False, then="blackhole", times=1000)
         work = Work()
         with (
-            at_work(kind, proxy.to(**QUICK), work, drain_timeout=timedelta(seconds=0.5)) as worker,
+            at_work(
+                kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
+            ) as worker,
             restoring(proxy),
         ):
             trap.wait()
@@ -265,29 +269,30 @@ class TestStop:
 
     @both
     @pytest.mark.usefixtures("no_call_timeout")
-    def test_at_once(self, proxy, kind):
-        """As after a second signal: not only when the call is given up."""
-        trap = proxy.trap(".claim(", carried_out=False, then="deaf", times=1000)
-        with at_work(kind, proxy.to(**QUICK), Work()) as worker, restoring(proxy):
+    def test_now_aborts_pending_call(self, proxy, kind):
+        trap = proxy.trap(".claim(", carried_out=False, then="blackhole", times=1000)
+        with at_work(kind, proxy.to(**TCP_TIMEOUTS), Work()) as worker, restoring(proxy):
             trap.wait()
             worker.worker.stop(now=True)
             wait_until(worker.end.done, PATIENCE)
 
-    def test_whoever_asks_after_it(self, conn):
-        """Threads that it does not wait for may still ask something."""
-        watch = Watchdog()
-        watch.close(PATIENCE)
-        with pytest.raises(NoResponse), CallTimeout(watch).guard(conn):
+    def test_calls_after_shutdown_are_aborted(self, conn):
+        """Threads that outlive the worker may still start database calls."""
+        watchdog = Watchdog()
+        watchdog.close(PATIENCE)
+        with pytest.raises(NoResponse), CallTimeout(watchdog).guard(conn):
             conn.execute("select pg_sleep(1)")
 
     @async_in_lab
     def test_while_an_ack_hangs(self, client, proxy, kind, set_call_timeout):
         set_call_timeout(0.5)
         client.enqueue("q")
-        trap = proxy.trap("ack_many", carried_out=False, then="deaf", times=1000)
+        trap = proxy.trap("ack_many", carried_out=False, then="blackhole", times=1000)
         work = Work()
         with (
-            at_work(kind, proxy.to(**QUICK), work, drain_timeout=timedelta(seconds=0.5)) as worker,
+            at_work(
+                kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
+            ) as worker,
             restoring(proxy),
         ):
             trap.wait()
@@ -297,11 +302,13 @@ class TestStop:
     @async_in_lab
     def test_while_a_renewal_hangs(self, client, proxy, kind):
         client.enqueue("q", visibility_timeout=3 * SECOND)
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="deaf", times=1000)
+        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole", times=1000)
         work = Work()
         work.go.clear()
         with (
-            at_work(kind, proxy.to(**QUICK), work, drain_timeout=timedelta(seconds=60)) as worker,
+            at_work(
+                kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=60)
+            ) as worker,
             restoring(proxy),
         ):
             trap.wait()

@@ -1,4 +1,4 @@
-"""Handlers that are not done in time: they are told, and their jobs end without them."""
+"""Handler timeouts: the worker sets `job.lost` and settles the job without waiting."""
 
 import asyncio
 import threading
@@ -21,12 +21,12 @@ from support.workers import PATIENCE, SECOND, Record, running
 
 QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 LIMIT = SECOND
-"""Where a second run has to be in time: long enough for a machine that does much else."""
-TOO_SLOW = "TimeoutError: the handler timed out after 1 s"
+"""Long enough for a second attempt to finish in time on a loaded machine."""
+TIMEOUT_ERROR = "TimeoutError: the handler timed out after 1 s"
 
 
 def waiting(conn):
-    """How many sessions wait for a lock."""
+    """Return the number of sessions that are waiting for a lock."""
     return scalar(
         conn,
         "select count(*) from pg_stat_activity"
@@ -35,23 +35,23 @@ def waiting(conn):
 
 
 class TestTimeout:
-    def test_a_thread_is_told_and_its_job_runs_again(self, client, conn):
-        told = []
+    def test_sets_lost_and_retries_job(self, client, conn):
+        saw_lost = []
 
         def handle(job):
             if job.attempt == 1:
-                told.append(job.lost.wait(PATIENCE))
-                # Whatever it does now counts for nothing.
+                saw_lost.append(job.lost.wait(PATIENCE))
+                # The worker must ignore this.
                 raise DeadLetter("too late")
 
         client.enqueue("q")
         consumer = Consumer(handle, timeout=LIMIT)
         report = Worker(client, {"q": consumer}).run(until_idle=True)
-        assert told == [True]
+        assert saw_lost == [True]
         assert report == Report(claimed=2, acked=1, retried=1)
-        assert scalar(conn, ERRORS) == TOO_SLOW
+        assert scalar(conn, ERRORS) == TIMEOUT_ERROR
 
-    def test_a_thread_keeps_its_place(self, client):
+    def test_thread_keeps_its_slot(self, client):
         gate, entered = threading.Event(), Record()
 
         def handle(job):
@@ -62,7 +62,7 @@ class TestTimeout:
         worker = Worker(client, {"q": Consumer(handle, timeout=LIMIT)}, concurrency=2, prefetch=0)
         with running(worker):
             wait_until(lambda: worker.report.retried == 2, PATIENCE)
-            # Two places, and both are taken by handlers that nobody waits for.
+            # The timed-out handlers still occupy both slots.
             assert len(entered.jobs) == 2
             gate.set()
             wait_until(lambda: worker.report.acked == 3, PATIENCE)
@@ -83,14 +83,14 @@ class TestTimeout:
         report = run_async(database, {"q": consumer})
         assert report == Report(claimed=4, acked=2, retried=2)
         assert sorted(cancelled) == [1, 2]
-        assert scalar(conn, ERRORS) == TOO_SLOW
+        assert scalar(conn, ERRORS) == TIMEOUT_ERROR
 
-    def test_who_is_in_time_is_left_alone(self, client):
+    def test_fast_handler_is_unaffected(self, client):
         client.enqueue_many("q", list(range(20)))
         consumer = Consumer(Record(), timeout=timedelta(seconds=60))
         assert Worker(client, {"q": consumer}).run(until_idle=True) == Report(20, 20)
 
-    def test_can_mean_death(self, client):
+    def test_dead_letter_on_timeout_error(self, client):
         client.enqueue("q")
         consumer = Consumer(
             lambda job: job.lost.wait(PATIENCE),
@@ -99,7 +99,7 @@ class TestTimeout:
         )
         assert Worker(client, {"q": consumer}).run(until_idle=True).dead == 1
 
-    def test_of_a_whole_batch(self, client):
+    def test_applies_to_whole_batch(self, client):
         def handle(batch):
             if batch[0].attempt == 1:
                 assert all(job.lost.wait(PATIENCE) for job in batch)
@@ -110,9 +110,9 @@ class TestTimeout:
         assert report == Report(claimed=6, acked=3, retried=3)
 
     @pytest.mark.parametrize("idle", [True, False])
-    def test_of_a_transaction(self, client, conn, idle):
-        """It is rolled back at once, so that it does not hold up how its job ends."""
-        refused = []
+    def test_aborts_transaction(self, client, conn, idle):
+        """The transaction is rolled back immediately, so that it cannot block the retry."""
+        errors = []
 
         def handle(job):
             try:
@@ -123,19 +123,19 @@ class TestTimeout:
                             wait_until(lambda: worker.report.retried >= 1, PATIENCE)
                         mine.execute("select pg_sleep(60)")
             except psycopg.OperationalError as error:
-                refused.append(error)
+                errors.append(error)
                 raise
 
         client.enqueue("q")
         consumer = Consumer(handle, timeout=LIMIT)
         worker = Worker(client, {"q": consumer}, concurrency=1)
         report = worker.run(until_idle=True)
-        assert len(refused) == 1
+        assert len(errors) == 1
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [2]
 
-    def test_that_the_database_cannot_note(self, client, conn, set_call_timeout):
-        """Somebody holds the row of the job: the others do not wait for him for ever."""
+    def test_gives_up_ack_of_locked_job(self, client, conn, set_call_timeout):
+        """A lock on one job's row does not block the worker indefinitely."""
         set_call_timeout(0.5)
         client.create_queue("r")
         quick = Record()
@@ -151,6 +151,6 @@ class TestTimeout:
             client.enqueue("r")
             wait_until(lambda: worker.report.acked == 1, PATIENCE)
             assert quick.payloads == [{}]
-            # Given up means given up: no statement of it still waits for the row.
+            # The abandoned statements must also have been cancelled on the server.
             wait_until(lambda: waiting(conn) == 0, PATIENCE)
             conn.execute("rollback")

@@ -1,4 +1,4 @@
-"""Whatever a handler raises, its job ends as it should, and the worker works on."""
+"""The worker settles the job and keeps running, whatever the handler raises."""
 
 from contextlib import suppress
 from datetime import timedelta
@@ -11,25 +11,25 @@ from support.unusual_exceptions import HOUR
 CASES = unusual_raisers.ALL
 
 LIMIT = 4000
-"""Characters that are kept of an error."""
+"""The maximum length of a stored error."""
 
 QUEUE_OPTIONS = {"retry_delay": HOUR, "visibility_timeout": timedelta(minutes=5)}
 
 ORDINARY = "an ordinary job"
 
-ENDS = """
+OUTCOMES = """
 select payload #>> '{}', last_error,
   case when state = 'running' then 'running' when attempt = 0 then 'release' else 'retry' end
 from pgq_sql.jobs
 union all select payload #>> '{}', error, 'dead_letter' from pgq_sql.dead_jobs"""
 
-# What runs, or will run again at once.
+# Jobs that are running or about to run again.
 SOON = """
 select from pgq_sql.jobs where state = 'running' or run_at < clock_timestamp() + interval '1 min'"""
 
 
-class Acts(Work):
-    """Does what the case says that the payload names; once, if it is run again."""
+class CaseHandler(Work):
+    """Runs the case that the payload names on the first call, and succeeds afterwards."""
 
     def __init__(self):
         super().__init__(act=self.do)
@@ -42,11 +42,11 @@ class Acts(Work):
         return CASES[job.payload].act()
 
 
-def judge(client, conn, kind, names, patience=PATIENCE):
-    """Run these cases through a worker; the answer is what is wrong with the ends of the jobs."""
+def run_cases(client, conn, kind, names, timeout=PATIENCE):
+    """Run the cases through a worker and return a description of each mismatch."""
     client.enqueue_many("q", list(names))
-    work = Acts()
-    wrong = []
+    work = CaseHandler()
+    problems = []
 
     def ended():
         soon = conn.execute(SOON).rowcount
@@ -56,36 +56,38 @@ def judge(client, conn, kind, names, patience=PATIENCE):
         kind, conn.info.dsn, work, concurrency=4, drain_timeout=timedelta(seconds=0.1)
     ) as worker:
         with suppress(AssertionError):
-            wait_until(ended, patience)
-        ends = {str(name): (str(text or ""), verb) for name, text, verb in conn.execute(ENDS)}
+            wait_until(ended, timeout)
+        outcomes = {
+            str(name): (str(text or ""), verb) for name, text, verb in conn.execute(OUTCOMES)
+        }
         acked = worker.report.acked
         client.enqueue("q", ORDINARY, priority=1)
         with suppress(AssertionError):
-            wait_until(lambda: worker.report.acked > acked, patience)
+            wait_until(lambda: worker.report.acked > acked, timeout)
         if worker.report.acked == acked:
-            wrong.append("the worker is dead")
+            problems.append("the worker is dead")
     if (worker.report.lost, worker.report.left) != (0, 0):
-        wrong.append(str(worker.report))
+        problems.append(str(worker.report))
     for name in names:
         case = CASES[name]
-        # What comes back at once has run again, and is done.
-        text, verb = ends.get(name, ("", "any"))
-        if verb != case.ends and (verb == "running" or "any" not in (verb, case.ends)):
-            wrong.append(f"{name}: {verb}")
+        # A job that was retried without delay has since been acked and deleted.
+        text, verb = outcomes.get(name, ("", "any"))
+        if verb != case.verb and (verb == "running" or "any" not in (verb, case.verb)):
+            problems.append(f"{name}: {verb}")
         if len(text) > LIMIT:
-            wrong.append(f"{name}: {len(text)} characters")
-        wrong += [
+            problems.append(f"{name}: {len(text)} characters")
+        problems += [
             f"{name}: {expected_text!r} not in {text[:80]!r}"
             for expected_text in case.expected_text
             if expected_text not in text
         ]
-    return wrong
+    return problems
 
 
-def test_there_are_enough():
+def test_cases_are_registered():
     assert len(CASES) >= 200
 
 
 @both
-def test_all(client, conn, kind):
-    assert judge(client, conn, kind, list(CASES)) == []
+def test_every_case_is_settled(client, conn, kind):
+    assert run_cases(client, conn, kind, list(CASES)) == []

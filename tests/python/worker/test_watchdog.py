@@ -1,4 +1,4 @@
-"""Acting in time while every other thread waits: the watch, and giving up on the database."""
+"""The watchdog, call timeouts, connection aborts and wakeups."""
 
 import math
 import signal
@@ -20,91 +20,91 @@ LOCKS = "select count(*) from pg_locks where relation = 't'::regclass and pid <>
 
 
 @pytest.fixture
-def watch():
-    watch = Watchdog()
-    yield watch
-    watch.close(PATIENCE)
+def watchdog():
+    watchdog = Watchdog()
+    yield watchdog
+    watchdog.close(PATIENCE)
     assert not any(thread.name == "pgq-watch" for thread in threading.enumerate())
 
 
-class TestWatch:
-    def test_acts_when_it_is_time(self, watch):
-        acted = []
+class TestWatchdog:
+    def test_runs_callback_at_deadline(self, watchdog):
+        calls = []
         due = time.monotonic() + 0.05
 
-        def act(now):
+        def callback(now):
             if now < due:
                 return due
-            acted.append(now)
+            calls.append(now)
             return math.inf
 
-        watch.add(act)
-        watch.wake_by(due)
-        wait_until(lambda: acted, PATIENCE)
-        assert acted[0] >= due
+        watchdog.add(callback)
+        watchdog.wake_by(due)
+        wait_until(lambda: calls, PATIENCE)
+        assert calls[0] >= due
 
-    def test_an_earlier_time_comes_first(self, watch):
+    def test_earlier_deadline_wins(self, watchdog):
         woken = threading.Event()
 
-        def act(_):
+        def callback(_):
             woken.set()
             return math.inf
 
-        watch.add(act)
-        watch.wake_by(time.monotonic() + 1000)
-        watch.wake_by(time.monotonic())
+        watchdog.add(callback)
+        watchdog.wake_by(time.monotonic() + 1000)
+        watchdog.wake_by(time.monotonic())
         assert woken.wait(PATIENCE)
 
-    def test_what_one_answers_does_not_hide_another(self, watch):
+    def test_keeps_earliest_deadline_of_all_callbacks(self, watchdog):
         woken = threading.Event()
         due = time.monotonic() + 0.05
 
-        def act(now):
+        def callback(now):
             if now < due:
                 return due
             woken.set()
             return math.inf
 
-        watch.add(act)
-        watch.add(lambda _: math.inf)
-        watch.wake_by(time.monotonic())
+        watchdog.add(callback)
+        watchdog.add(lambda _: math.inf)
+        watchdog.wake_by(time.monotonic())
         assert woken.wait(PATIENCE)
 
 
-class TestPatience:
-    def test_gives_up_and_lets_the_server_stop(self, watch, connect, conn):
-        impatient = connect()
-        pid = impatient.info.backend_pid
-        patience = CallTimeout(watch, 0.1)
+class TestCallTimeout:
+    def test_aborts_connection_and_cancels_statement(self, watchdog, connect, conn):
+        blocked = connect()
+        pid = blocked.info.backend_pid
+        call_timeout = CallTimeout(watchdog, 0.1)
         with (
             pytest.raises(NoResponse, match=r"no response within 0\.1 s"),
-            patience.guard(impatient),
+            call_timeout.guard(blocked),
         ):
-            impatient.execute("select pg_sleep(1000)")
-        assert impatient.closed
+            blocked.execute("select pg_sleep(1000)")
+        assert blocked.closed
         wait_until(
             lambda: scalar(conn, f"select count(*) from pg_stat_activity where pid = {pid}") == 0,
             PATIENCE,
         )
 
-    def test_leaves_who_answers_alone(self, watch, conn):
-        patience = CallTimeout(watch, 60)
+    def test_timely_calls_are_unaffected(self, watchdog, conn):
+        call_timeout = CallTimeout(watchdog, 60)
         for _ in range(3):
-            with patience.guard(conn):
+            with call_timeout.guard(conn):
                 assert scalar(conn, "select 1") == 1
         assert not conn.closed
-        assert not patience._calls
+        assert not call_timeout._calls
 
-    def test_errors_of_others_stay_what_they_are(self, watch, conn):
-        patience = CallTimeout(watch, 60)
-        with pytest.raises(psycopg.errors.SyntaxError), patience.guard(conn):
+    def test_other_errors_propagate(self, watchdog, conn):
+        call_timeout = CallTimeout(watchdog, 60)
+        with pytest.raises(psycopg.errors.SyntaxError), call_timeout.guard(conn):
             conn.execute("selec")
-        assert not patience._calls
+        assert not call_timeout._calls
 
 
 class TestLine:
-    def test_cut_too_late_does_nothing(self, conn):
-        """The connection may be somebody else's by then."""
+    def test_cut_after_exit_does_nothing(self, conn):
+        """Another thread may have borrowed the connection by then."""
         with Line(conn) as line:
             pass
         line.cut()
@@ -124,7 +124,7 @@ class TestLine:
 
 
 class TestBell:
-    def test_a_ring_stays_until_it_is_heard(self):
+    def test_wakeup_stays_pending(self):
         bell = Bell()
         bell.ring()
         bell.ring()
@@ -133,7 +133,7 @@ class TestBell:
         bell.wait(0.05)
         assert time.monotonic() - began >= 0.05
 
-    def test_a_signal_handler_rings_while_its_thread_waits(self):
+    def test_signal_handler_wakes_its_own_thread(self):
         bell = Bell()
         before = signal.signal(signal.SIGALRM, lambda *_: bell.ring())
         try:

@@ -1,4 +1,4 @@
-"""The worker: finds jobs, runs them, settles them."""
+"""Worker: running jobs, finding new ones, and validating arguments."""
 
 import logging
 import threading
@@ -14,7 +14,7 @@ from support.workers import NEVER, PATIENCE, SECOND, Record, listening, messages
 
 
 class TestRun:
-    def test_every_job_once(self, client):
+    def test_runs_every_job_once(self, client):
         client.enqueue_many("q", list(range(1000)))
         record = Record()
         report = Worker(client, {"q": record}).run(until_idle=True)
@@ -22,7 +22,7 @@ class TestRun:
         assert report == Report(claimed=1000, acked=1000)
         assert client.next_run_at("q") is None
 
-    def test_what_the_handler_gets(self, client):
+    def test_job_fields(self, client):
         enqueued = client.enqueue("q", {"a": 1}, headers={"h": 2}, priority=3)
         record = Record()
         Worker(client, {"q": record}, worker="me").run(until_idle=True)
@@ -35,14 +35,14 @@ class TestRun:
     def test_label(self, client, conn):
         seen = []
 
-        def look(_):
+        def handle(_):
             seen.extend(conn.execute("select worker from pgq_sql.jobs").fetchall())
 
         client.enqueue("q")
-        worker = Worker(client, {"q": look})
+        worker = Worker(client, {"q": handle})
         worker.run(until_idle=True)
         assert seen == [(worker.worker,)]
-        assert worker.worker != Worker(client, {"q": look}).worker
+        assert worker.worker != Worker(client, {"q": handle}).worker
 
     def test_priority_first(self, client):
         client.enqueue_many("q", [0, 1, 2], priorities=[0, 1, 2])
@@ -50,13 +50,13 @@ class TestRun:
         Worker(client, {"q": record}, concurrency=1).run(until_idle=True)
         assert record.payloads == [2, 1, 0]
 
-    def test_handlers_run_at_the_same_time(self, client):
+    def test_handlers_run_concurrently(self, client):
         together = threading.Barrier(4)
         client.enqueue_many("q", list(range(4)))
         worker = Worker(client, {"q": lambda _: together.wait(PATIENCE)}, concurrency=4)
         assert worker.run(until_idle=True).acked == 4
 
-    def test_no_more_than_allowed_at_the_same_time(self, client):
+    def test_concurrency_limit(self, client):
         slots = threading.BoundedSemaphore(2)
         failed = []
 
@@ -70,7 +70,7 @@ class TestRun:
         assert Worker(client, {"q": handle}, concurrency=2).run(until_idle=True).acked == 50
         assert failed == []
 
-    def test_slow_handlers_hoard_nothing(self, client, conn):
+    def test_no_prefetch_for_slow_handlers(self, client, conn):
         held = []
 
         def handle(_):
@@ -87,7 +87,7 @@ class TestRun:
             client.create_queue(name)
             client.enqueue_many(name, list(range(50)))
         records = {name: Record() for name in queues}
-        # One thread: a queue that is looked at first must not starve the others.
+        # With one thread, the first queue must not starve the others.
         worker = Worker(client, records, concurrency=1, prefetch=0)
         assert worker.run(until_idle=True).acked == 150
         for record in records.values():
@@ -126,7 +126,7 @@ class TestRun:
             record.wait(500)
         assert sorted(record.payloads) == list(range(500))
 
-    def test_idle_leaves_alone_what_is_due_later(self, client):
+    def test_until_idle_ignores_scheduled_jobs(self, client):
         client.enqueue("q", delay=60 * SECOND)
         worker = Worker(client, {"q": Record()})
         assert worker.run(until_idle=True) == Report()
@@ -159,7 +159,7 @@ class TestFind:
         assert record.payloads == [1, 2, 3]
 
     @pytest.mark.usefixtures("no_polling")
-    def test_a_job_from_before_it_listened(self, client):
+    def test_job_enqueued_before_listen(self, client):
         started, go = threading.Event(), threading.Event()
         connect = client._connect
 
@@ -173,13 +173,13 @@ class TestFind:
         worker._connect_listener = late
         with running(worker):
             started.wait(PATIENCE)
-            # The first look was in vain, and nobody listens yet.
+            # Wait for an empty poll while the listener is not yet connected.
             wait_until(lambda: worker._dispatcher and worker._dispatcher._pollers["q"].empty)
             client.enqueue("q")
             go.set()
             record.wait(1)
 
-    def test_polls_where_it_cannot_listen(self, client, conn):
+    def test_polls_with_listen_disabled(self, client, conn):
         record = Record()
         worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=0.05), listen=False)
         with running(worker):
@@ -198,7 +198,7 @@ class TestFind:
         assert job.observed_at >= job.run_at
 
     def test_busy_workers_are_not_notified(self, client, conn):
-        # Three looks that find something: from then on nobody holds the idle lock.
+        # The worker releases the idle lock after three successful polls in a row.
         done = threading.Event()
 
         def handle(_):
@@ -224,7 +224,7 @@ class TestFind:
             assert row == (name,)
 
 
-class TestRefusals:
+class TestValidation:
     def test_arguments(self, client):
         async def handle(_): ...
 
@@ -248,7 +248,7 @@ class TestRefusals:
             Worker(client, {})
 
     def test_unknown_queue(self, client, caplog):
-        """It is told once, and waited for: a worker may be deployed before its queue is made."""
+        """A worker may be deployed before its queue exists. It logs one error and waits."""
         record = Record()
         worker = Worker(
             client, {"q": record, "late": record}, poll_interval=timedelta(seconds=0.02)
@@ -260,10 +260,10 @@ class TestRefusals:
             client.create_queue("late")
             client.enqueue("late", 2)
             record.wait(2)
-        (told,) = messages(caplog.records, logging.ERROR)
-        assert told.startswith("queue late: cannot claim: QueueNotFound:")
+        (message,) = messages(caplog.records, logging.ERROR)
+        assert message.startswith("queue late: cannot claim: QueueNotFound:")
 
-    def test_unknown_queue_that_is_to_become_idle(self, client):
+    def test_unknown_queue_with_until_idle(self, client):
         with pytest.raises(pgq_sql.QueueNotFound) as caught:
             Worker(client, {"q": Record(), "no": Record()}).run(until_idle=True)
         assert caught.value.detail == 'queue "no"'
@@ -283,7 +283,7 @@ class TestRefusals:
         with pytest.raises(pgq_sql.Closed, match="has been stopped"):
             worker.run()
 
-    def test_stopped_before_it_ran(self, client):
+    def test_stop_before_run(self, client):
         worker = Worker(client, {"q": Record()})
         client.enqueue("q")
         worker.stop()

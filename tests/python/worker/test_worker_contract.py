@@ -1,4 +1,4 @@
-"""Handlers that end their transaction otherwise, or answer what is no result: nothing is acked."""
+"""Handlers that misuse their transaction or return an invalid result."""
 
 import asyncio
 from contextlib import suppress
@@ -33,7 +33,7 @@ def client(client):
 
 
 class TestTransactions:
-    def test_psycopg_s_rollback(self, client, conn):
+    def test_psycopg_rollback(self, client, conn):
         def handle(job):
             with job.transaction() as mine:
                 mine.execute(WRITE)
@@ -44,7 +44,7 @@ class TestTransactions:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [1]
 
-    def test_psycopg_s_rollback_in_the_loop(self, client, database, conn):
+    def test_psycopg_rollback_async(self, client, database, conn):
         async def handle(job):
             async with job.transaction() as mine:
                 await mine.execute(WRITE)
@@ -56,7 +56,7 @@ class TestTransactions:
         assert scalar(conn, EFFECTS) == [1]
 
     @pytest.mark.parametrize("statement", ["rollback", "commit"])
-    def test_a_statement_that_ends_it(self, client, conn, statement):
+    def test_explicit_commit_or_rollback(self, client, conn, statement):
         def handle(job):
             with job.transaction() as mine:
                 mine.execute(statement.encode())
@@ -64,7 +64,7 @@ class TestTransactions:
         assert Worker(client, {"q": handle}).run(until_idle=True).dead == 1
         assert "the handler ended the job's transaction" in str(scalar(conn, ERROR))
 
-    def test_of_a_batch(self, client, conn):
+    def test_psycopg_rollback_in_batch(self, client, conn):
         def handle(batch):
             with batch.transaction() as mine:
                 mine.execute(WRITE)
@@ -75,7 +75,7 @@ class TestTransactions:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [1]
 
-    def test_two_at_once(self, client):
+    def test_nested_transaction_is_rejected(self, client):
         errors = []
 
         def handle(job):
@@ -90,7 +90,7 @@ class TestTransactions:
         assert report == Report(claimed=1, acked=1)
         assert str(errors[0]) == "the job already has an open transaction"
 
-    def test_an_ack_whose_transaction_was_given_up(self, client, database, conn):
+    def test_rolled_back_ack_is_retried(self, client, database, conn):
         def handle(job):
             with psycopg.connect(database) as mine:
                 mine.execute(WRITE)
@@ -102,7 +102,7 @@ class TestTransactions:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [1]
 
-    def test_an_error_that_is_swallowed_in_it(self, client, conn):
+    def test_suppressed_sql_error(self, client, conn):
         def handle(job):
             with job.transaction() as mine, suppress(psycopg.Error):
                 mine.execute("selec")
@@ -111,21 +111,21 @@ class TestTransactions:
         assert "InFailedSqlTransaction" in str(scalar(conn, ERROR))
 
 
-class Asynchronous:
+class AsyncCallable:
     async def __call__(self, _): ...
 
 
-class TestAnswers:
+class TestReturnValues:
     @pytest.mark.parametrize(
-        ("answer", "expected_text"),
+        ("returned", "expected_text"),
         [
             (Retry, "TypeError: the handler returned Retry, which is not a valid result"),
             ((n for n in "ab"), "TypeError: the handler returned generator"),
             (ValueError("boom"), "ValueError: boom"),
         ],
     )
-    def test_no_results(self, client, conn, answer, expected_text):
-        assert Worker(client, {"q": lambda _: answer}).run(until_idle=True).dead == 1
+    def test_invalid_result_fails_job(self, client, conn, returned, expected_text):
+        assert Worker(client, {"q": lambda _: returned}).run(until_idle=True).dead == 1
         assert str(scalar(conn, ERROR)).startswith(expected_text)
 
     def test_a_coroutine_in_a_thread(self, client, conn):
@@ -134,22 +134,22 @@ class TestAnswers:
         assert Worker(client, {"q": lambda job: handle(job)}).run(until_idle=True).dead == 1
         assert "requires an AsyncWorker" in str(scalar(conn, ERROR))
         with pytest.raises(TypeError, match="requires an AsyncWorker"):
-            Worker(client, {"q": Asynchronous()})
+            Worker(client, {"q": AsyncCallable()})
 
-    def test_a_function_in_the_loop(self, client, database):
-        """It has run, so that its job is done: to fail it would only repeat its effect."""
+    def test_sync_handler_in_async_worker(self, client, database):
+        """The handler has run, so the job is acked. A retry would repeat its effect."""
         calls = []
         assert run_async(database, {"q": calls.append}) == Report(claimed=1, acked=1)
         assert len(calls) == 1
         assert client.next_run_at("q") is None
 
-    def test_kinds_that_are_no_tuple(self):
+    def test_dead_letter_on_must_be_a_tuple(self):
         with pytest.raises(TypeError, match="must be a tuple"):
             Consumer(print, dead_letter_on=[LookupError])
 
 
-def test_an_async_worker_goes_where_the_pool_goes(database, client):
-    """Also if the pool says so by its keywords alone."""
+def test_async_worker_uses_connection_settings_of_pool(database, client):
+    """The settings may be given only as the pool's `kwargs`."""
     options = conninfo_to_dict(database)
 
     async def handle(_): ...

@@ -47,7 +47,7 @@ class TestLeases:
         client.enqueue("q")
         worker = Worker(client, {"q": gate}, concurrency=2)
         with running(worker):
-            # Five renewals of a lease of one second: it would have ended long ago.
+            # Four renewals take longer than the original lease.
             wait_until(renewed, PATIENCE)
             gate.open.set()
             wait_until(lambda: worker.report.acked)
@@ -87,14 +87,14 @@ class TestLeases:
         with running(worker):
             wait_until(lambda: first)
             steal(client, first[0])
-            # Its second run ends well; what the first one answers counts for nothing.
+            # The second claim is acked, and the first handler's outcome is ignored.
             wait_until(lambda: worker.report.acked and first[0].lost.is_set())
         assert worker.report == Report(claimed=2, acked=1, lost=1)
         assert messages(caplog.records, logging.WARNING) == [
             f"job {first[0].job_id} in queue q: lease lost while the handler was running"
         ]
 
-    def test_lost_before_it_began(self, client, monkeypatch):
+    def test_lost_before_handler_starts(self, client, monkeypatch):
         monkeypatch.setattr(Dispatcher, "_free_slots", property(lambda self: 2 - len(self._held)))
         gate = Gate()
         client.enqueue_many("q", [1, 2])
@@ -124,23 +124,22 @@ class TestLeases:
         assert report == Report(claimed=1, lost=1)
         assert states(conn) == [("scheduled", 0)]
 
-    def test_ends_while_the_database_is_away(self, client, monkeypatch):
+    def test_expires_during_outage(self, client, monkeypatch):
         gate = Gate()
         client.enqueue("q")
         worker = Worker(client, {"q": gate})
         with running(worker):
             gate.wait(1)
-            with monkeypatch.context() as away:
-                away.setattr(worker._own_client._source, "connection", unreachable)
-                # The handler is told, though nobody could be asked.
+            with monkeypatch.context() as outage:
+                outage.setattr(worker._own_client._source, "connection", unreachable)
+                # The local clock detects the expiry.
                 assert gate.jobs[0].lost.wait(PATIENCE)
             gate.open.set()
-            # The job comes back, and is done.
             wait_until(lambda: worker.report.acked, PATIENCE)
 
 
 class TestSessions:
-    def test_all_sessions_killed_again_and_again(self, client, conn):
+    def test_all_sessions_killed_repeatedly(self, client, conn):
         record = Record()
         client.enqueue_many("q", list(range(400)), max_attempts=100)
         killed = 0
@@ -149,7 +148,7 @@ class TestSessions:
             for step in range(1, 5):
                 record.wait(step * 80)
                 killed += kill(conn)
-            # Claims whose answer got lost come back when their lease ends.
+            # Jobs whose claim response was lost run after their leases expire.
             wait_until(lambda: not states(conn), 3 * PATIENCE)
         assert killed >= 4
         assert set(record.payloads) == set(range(400))
@@ -168,7 +167,7 @@ class TestSessions:
         assert len(messages(caplog.records, logging.WARNING)) == 3
 
     @pytest.mark.usefixtures("no_polling")
-    def test_a_job_that_came_while_nobody_listened(self, client, conn, monkeypatch):
+    def test_job_enqueued_while_listener_reconnects(self, client, conn, monkeypatch):
         record = Record()
         worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))
         go = threading.Event()
@@ -219,14 +218,14 @@ class TestSessions:
         _, message = messages(caplog.records, logging.INFO)
         assert message.startswith("database available again after")
 
-    def test_stops_while_the_database_is_away(self, tmp_path):
+    def test_stops_during_outage(self, tmp_path):
         with Client(f"host={tmp_path}") as client:
             worker = Worker(client, {"q": Record()})
             with running(worker):
                 wait_until(lambda: worker._dispatcher and worker._dispatcher._db.resume_at)
 
 
-def test_outage_is_told_once(caplog):
+def test_outage_is_logged_once(caplog):
     caplog.set_level(logging.INFO)
     outage = Outage(logging.getLogger("pgq_sql.worker"))
     error = psycopg.OperationalError("no\nbody")
@@ -246,16 +245,16 @@ def test_outage_is_told_once(caplog):
     assert time.monotonic() - began < 1
 
 
-def test_what_the_worker_cuts_itself_is_no_outage(conn, caplog):
-    """Also not where the cut came after an answer, so that only the next use finds it closed."""
-    watch = Watchdog()
-    patience, outage = CallTimeout(watch, 60), Outage(log, watch)
-    with patience.guard(conn):
+def test_own_abort_is_not_an_outage(conn, caplog):
+    """The abort comes after the response, so only the next call notices it."""
+    watchdog = Watchdog()
+    call_timeout, outage = CallTimeout(watchdog, 60), Outage(log, watchdog)
+    with call_timeout.guard(conn):
         conn.execute("select 1")
-        watch.abort()
-        wait_until(lambda: all(call.line.is_cut for call in patience._calls))
-    watch.close(PATIENCE)
-    with pytest.raises(psycopg.OperationalError) as raised, patience.guard(conn):
+        watchdog.abort()
+        wait_until(lambda: all(call.line.is_cut for call in call_timeout._calls))
+    watchdog.close(PATIENCE)
+    with pytest.raises(psycopg.OperationalError) as raised, call_timeout.guard(conn):
         pass
     assert outage.failed("listener", raised.value) < 1
     outage.recovered("listener")

@@ -1,4 +1,4 @@
-"""What one job, handler or session does wrong must not hurt the others."""
+"""A faulty job, handler or session does not affect other jobs."""
 
 import logging
 import threading
@@ -22,7 +22,7 @@ class TestPayloads:
         ["('1' || repeat('0', 5000))::jsonb", "(repeat('[', 3000) || repeat(']', 3000))::jsonb"],
         ids=["digits", "depth"],
     )
-    def test_one_that_cannot_be_decoded(self, client, conn, payload):
+    def test_undecodable_payload(self, client, conn, payload):
         client.enqueue_many("q", [1, 2])
         conn.execute(f"select pgq_sql.enqueue('q', {payload}, max_attempts => 1)".encode())
         client.enqueue_many("q", [3, 4])
@@ -33,14 +33,14 @@ class TestPayloads:
         error = scalar(conn, "select error from pgq_sql.dead_jobs")
         assert str(error).startswith("cannot decode the payload\n")
 
-    def test_in_the_headers(self, client, conn):
+    def test_undecodable_headers(self, client, conn):
         conn.execute(
             "select pgq_sql.enqueue('q', '1', max_attempts => 1, headers =>"
             " jsonb_build_object('n', ('1' || repeat('0', 5000))::jsonb))"
         )
         assert Worker(client, {"q": Record()}).run(until_idle=True).dead == 1
 
-    def test_with_somebody_s_own_decoder(self, database, client):
+    def test_custom_decoder_raises(self, database, client):
         def loads(text):
             if text == "13":
                 raise KeyError(text)
@@ -54,13 +54,13 @@ class TestPayloads:
 
 
 class TestLocks:
-    """Somebody holds the row of one job, for long."""
+    """Another session holds a lock on one job's row."""
 
     @pytest.fixture(autouse=True)
     def short_timeouts(self, set_call_timeout):
         set_call_timeout(1.0)
 
-    def test_the_leases_of_the_others_are_kept(self, client, conn, connect):
+    def test_other_leases_are_renewed(self, client, conn, connect):
         gate = Gate()
         client.enqueue_many("q", list(range(8)), visibility_timeout=6 * SECOND)
         worker = Worker(client, {"q": gate})
@@ -78,7 +78,7 @@ class TestLocks:
             holder.rollback()
         assert len({job.job_id for job in gate.jobs}) == 8
 
-    def test_the_ends_of_the_others_are_told(self, client, connect):
+    def test_other_jobs_are_acked(self, client, connect):
         gate = Gate()
         client.enqueue_many("q", list(range(8)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": gate})
@@ -93,7 +93,7 @@ class TestLocks:
             holder.rollback()
             wait_until(lambda: worker.report.acked + worker.report.lost == 8, PATIENCE)
 
-    def test_a_statement_timeout_is_no_outage(self, client, database, connect, caplog):
+    def test_statement_timeout_is_not_an_outage(self, client, database, connect, caplog):
         gate = Gate()
         client.enqueue_many("q", list(range(4)), visibility_timeout=60 * SECOND)
         with Client(f"{database}&options=-c%20statement_timeout%3D300") as mine:
@@ -113,7 +113,7 @@ class TestLocks:
 class TestConnections:
     """Handlers take all connections of the client."""
 
-    def test_the_worker_has_its_own(self, client, conn):
+    def test_worker_has_its_own_connections(self, client, conn):
         entered = threading.Barrier(9, timeout=PATIENCE)
         conn.execute("begin")
         conn.execute("select pgq_sql.enqueue('q', '0', dedup_key => 'k', delay => '1 h')")
@@ -126,13 +126,13 @@ class TestConnections:
         worker = Worker(client, {"q": handle}, concurrency=8)
         with running(worker):
             entered.wait()
-            # They wait for the open transaction, for longer than their leases.
+            # Keep the handlers blocked for longer than their leases.
             threading.Event().wait(2.5)
             conn.execute("rollback")
             wait_until(lambda: worker.report.acked == 8, PATIENCE)
         assert worker.report.lost == 0
 
-    def test_of_a_pool_too(self, client, database):
+    def test_worker_bypasses_exhausted_pool(self, client, database):
         def handle(job):
             with job.transaction() as mine:
                 mine.execute("select pg_sleep(1.2)")
@@ -144,7 +144,7 @@ class TestConnections:
 
 
 class TestQueues:
-    def test_one_that_is_not_there_costs_the_acks_of_another_nothing(self, client, monkeypatch):
+    def test_missing_queue_does_not_split_ack_batches(self, client, monkeypatch):
         sizes = []
         run = RoundTrip.run
 
@@ -158,10 +158,10 @@ class TestQueues:
         worker = Worker(client, {"q": record, "no": record}, poll_interval=SECOND / 2)
         with running(worker):
             wait_until(lambda: worker.report.acked == 400, PATIENCE)
-        # One by one would be 2,000 calls.
+        # Acking each job separately would take 400 calls.
         assert sum(size == 1 for size in sizes) < 200
 
-    def test_until_idle_ends_though_one_was_dropped(self, client, caplog):
+    def test_until_idle_returns_after_queue_is_dropped(self, client, caplog):
         client.create_queue("r")
         client.enqueue("q")
 
@@ -174,15 +174,15 @@ class TestQueues:
 
 
 class TestWrongClients:
-    def test_they_are_refused(self, client):
+    def test_rejected(self, client):
         with pytest.raises(TypeError, match="client must be a Client"):
             Worker(AsyncClient(""), {"q": Record()})
         with pytest.raises(TypeError, match="client must be an AsyncClient"):
             AsyncWorker(client, {})
 
 
-def test_a_result_that_is_changed_afterwards(client):
-    """It could be stored when the handler returned, and cannot when it is sent."""
+def test_result_mutated_after_return(client):
+    """The result is serializable when the handler returns, but not when the ack is sent."""
     shared = {}
 
     def handle(_):
@@ -196,7 +196,7 @@ def test_a_result_that_is_changed_afterwards(client):
     assert (report.claimed, report.acked) == (50, 50)
 
 
-def test_weights_at_their_bounds(client):
+def test_extreme_weights(client):
     client.create_queue("r")
     for queue in ("q", "r"):
         client.enqueue_many(queue, list(range(20)))

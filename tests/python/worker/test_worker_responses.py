@@ -1,4 +1,4 @@
-"""The worker and the database's answers: those that get lost, and refusals."""
+"""The worker's handling of rejected claims and settlements."""
 
 import logging
 import threading
@@ -22,8 +22,8 @@ from support.workers import (
 )
 
 
-class TestAnswers:
-    def test_queue_that_vanishes(self, client, conn, caplog):
+class TestRejections:
+    def test_queue_deleted_while_running(self, client, conn, caplog):
         client.create_queue("r")
         record = Record()
         worker = Worker(client, {"q": record, "r": record}, poll_interval=timedelta(seconds=0.05))
@@ -38,7 +38,7 @@ class TestAnswers:
         (message,) = messages(caplog.records, logging.ERROR)
         assert message.startswith("queue r: cannot claim: QueueNotFound:")
 
-    def test_settling_is_refused(self, client, conn, as_role, caplog):
+    def test_ack_permission_revoked(self, client, conn, as_role, caplog):
         session = as_role("worker")
         user = session.info.user
         gate = Gate()
@@ -49,7 +49,7 @@ class TestAnswers:
                 gate.wait(1)
                 client.revoke_access(user, "worker")
                 gate.open.set()
-                # Given up after some tries; the worker is there when it may work again.
+                # The worker gives up on this ack, and resumes once access is restored.
                 wait_until(lambda: worker.report.lost, PATIENCE)
                 client.grant_access(user, "worker")
                 client.enqueue("q", {"n": 2})
@@ -62,19 +62,19 @@ class TestAnswers:
     def test_one_bad_settlement_does_not_stop_the_others(self, client, monkeypatch):
         run = RoundTrip.run
 
-        def picky(round_trip, settlements, requests, *rest):
+        def reject_one(round_trip, settlements, requests, *rest):
             if any(one.job.payload == 5 for one in settlements):
                 raise psycopg.ProgrammingError("not this one")
             run(round_trip, settlements, requests, *rest)
 
-        monkeypatch.setattr(RoundTrip, "run", picky)
+        monkeypatch.setattr(RoundTrip, "run", reject_one)
         client.enqueue_many("q", list(range(10)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": Record()}, concurrency=10)
         with running(worker):
             wait_until(lambda: worker.report.acked == 9 and worker.report.lost == 1, PATIENCE)
 
     def test_frozen_past_its_lease(self, client, monkeypatch):
-        """As if the process had been stopped: no renewal, then the handler ends as if well."""
+        """Simulates a suspended process: renewals stop, and the handler later returns."""
         monkeypatch.setattr(client, "heartbeat_many", unreachable)
         taken = threading.Event()
         jobs = []
@@ -87,7 +87,7 @@ class TestAnswers:
         client.enqueue("q", max_attempts=5, visibility_timeout=SECOND)
         worker = Worker(client, {"q": handle}, concurrency=2)
         with running(worker):
-            # Claims sweep: the second claim gets the job when the lease has ended.
+            # A later claim sweeps the expired lease and gets the job.
             wait_until(lambda: len(jobs) == 2, PATIENCE)
             taken.set()
             wait_until(lambda: worker.report.acked + worker.report.lost == 2)

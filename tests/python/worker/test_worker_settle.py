@@ -1,4 +1,4 @@
-"""How a handler's end becomes a job's: acks, retries, wishes, odd exceptions."""
+"""How a handler's exception determines the job's outcome and error text."""
 
 from datetime import UTC, datetime
 
@@ -17,7 +17,7 @@ def last_error(conn):
 
 class TestSettle:
     def run_once(self, client, handler):
-        """Run one job, in one run."""
+        """Enqueue a job and call `handler` once. Later attempts are snoozed."""
         client.enqueue("q", {"a": 1}, max_attempts=3)
         seen = []
 
@@ -29,7 +29,7 @@ class TestSettle:
 
         return Worker(client, {"q": once}).run(until_idle=True)
 
-    def test_an_exception_is_a_retry(self, client, conn):
+    def test_exception_causes_retry(self, client, conn):
         def fail(job):
             raise ValueError(f"no good: {job.payload}")
 
@@ -39,7 +39,7 @@ class TestSettle:
         assert "in fail" in lines[-2]
         assert lines[-1].strip().startswith('raise ValueError(f"no good')
 
-    def test_the_last_attempt_is_the_end(self, client, conn):
+    def test_failed_last_attempt_is_dead_lettered(self, client, conn):
         def fail(_):
             raise OSError("again")
 
@@ -68,25 +68,25 @@ class TestSettle:
         assert report == Report(claimed=3, retried=2, acked=1)
 
     def test_dead_letter(self, client, conn):
-        def refuse(_):
+        def reject(_):
             raise DeadLetter("never")
 
-        assert self.run_once(client, refuse) == Report(claimed=1, dead=1)
+        assert self.run_once(client, reject) == Report(claimed=1, dead=1)
         (row,) = conn.execute("select reason, attempt, error from pgq_sql.dead_jobs").fetchall()
         assert row == ("failed", 1, "never")
 
     def test_snooze_costs_no_attempt(self, client, conn):
-        def sleepy(_):
+        def snooze(_):
             raise Snooze(3600 * SECOND)
 
-        assert self.run_once(client, sleepy) == Report(claimed=1, released=1)
+        assert self.run_once(client, snooze) == Report(claimed=1, released=1)
         assert states(conn) == [("scheduled", 0)]
         (row,) = conn.execute("select run_at from pgq_sql.jobs").fetchall()
         assert isinstance(row[0], datetime)
         assert row[0] > datetime.now(UTC) + 3500 * SECOND
 
     @pytest.mark.parametrize("control", [Retry, Snooze])
-    def test_wishes_check_their_delay_when_made(self, control):
+    def test_control_exceptions_validate_delay(self, control):
         with pytest.raises(ValueError, match="from 0 to"):
             control(-SECOND)
         with pytest.raises(TypeError, match="timedelta"):
@@ -113,7 +113,7 @@ def throw(error):
     return handle
 
 
-ODD = {
+ERROR_CASES = {
     "its str fails": (throw(Unprintable()), "(message unavailable)"),
     "NUL": (throw(ValueError("a\0b")), "ValueError: a\\0b"),
     "lone surrogate": (throw(ValueError("a\ud800b")), "ValueError: a\\ud800b"),
@@ -127,12 +127,12 @@ ODD = {
     "group": (throw(ExceptionGroup("two", [ValueError(1), OSError(2)])), "ExceptionGroup: two"),
     "endless recursion": (recurse, "RecursionError"),
     "our own": (throw(pgq_sql.QueueNotFound("gone")), "pgq_sql.errors.QueueNotFound: gone"),
-    "wrong wish": (lambda _: Snooze(-SECOND), "ValueError: delay must be from 0"),
+    "invalid delay": (lambda _: Snooze(-SECOND), "ValueError: delay must be from 0"),
 }
 
 
-@pytest.mark.parametrize(("handler", "text"), ODD.values(), ids=ODD.keys())
-def test_odd_exceptions(client, conn, handler, text):
+@pytest.mark.parametrize(("handler", "text"), ERROR_CASES.values(), ids=ERROR_CASES.keys())
+def test_error_text(client, conn, handler, text):
     client.enqueue("q", max_attempts=1)
     record = Record()
     client.create_queue("r")

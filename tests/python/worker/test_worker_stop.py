@@ -1,4 +1,4 @@
-"""How a worker ends: what runs is finished, the rest is given back, and nothing is left behind."""
+"""Worker shutdown: running jobs finish and the others are released."""
 
 import signal
 import subprocess
@@ -21,7 +21,7 @@ def greedy(monkeypatch):
     monkeypatch.setattr(Dispatcher, "_free_slots", property(lambda self: 5 - len(self._held)))
 
 
-def test_what_runs_is_finished(client, conn):
+def test_running_jobs_finish(client, conn):
     gate = Gate()
     client.enqueue_many("q", [1, 2, 3])
     worker = Worker(client, {"q": gate}, concurrency=2)
@@ -35,7 +35,7 @@ def test_what_runs_is_finished(client, conn):
 
 
 @pytest.mark.usefixtures("greedy")
-def test_what_has_not_begun_is_given_back_at_once(client, conn):
+def test_unstarted_jobs_are_released_immediately(client, conn):
     gate = Gate()
     client.enqueue_many("q", list(range(5)))
     worker = Worker(client, {"q": gate}, concurrency=1)
@@ -53,12 +53,12 @@ def test_what_has_not_begun_is_given_back_at_once(client, conn):
 
 
 @pytest.mark.usefixtures("greedy")
-def test_what_is_not_finished_in_time_is_given_back(client, conn):
+def test_unfinished_jobs_are_released_after_drain_timeout(client, conn):
     gate, late = Gate(), threading.Event()
 
     def slow(job):
         gate(job)
-        # It was told, and takes its time.
+        # Keep running after job.lost is set.
         assert job.lost.is_set()
         late.wait(PATIENCE)
 
@@ -71,7 +71,7 @@ def test_what_is_not_finished_in_time_is_given_back(client, conn):
     late.set()
 
 
-def test_at_once(client, conn):
+def test_stop_now(client, conn):
     late = threading.Event()
     started = threading.Event()
 
@@ -87,12 +87,12 @@ def test_at_once(client, conn):
         assert not future.done()
         worker.stop(now=True)
         assert future.result(PATIENCE) == Report(claimed=1, left=1)
-    # Its lease runs out: nothing was asked of the database any more.
+    # The job stays claimed, because the worker made no further calls.
     assert states(conn) == [("running", 1)]
     late.set()
 
 
-def test_an_exception_in_the_loop_gives_all_back(client, conn, monkeypatch):
+def test_exception_in_dispatcher_releases_jobs(client, conn, monkeypatch):
     gate = Gate()
     client.enqueue("q")
 
@@ -121,11 +121,11 @@ class Loud(Worker):
         super().stop(now=now)
         print("stopping", now, flush=True)
 
-def wait_for_word():
+def wait_for_stdin():
     sys.stdin.readline()
     finish.set()
 
-threading.Thread(target=wait_for_word, daemon=True).start()
+threading.Thread(target=wait_for_stdin, daemon=True).start()
 with Client(sys.argv[1]) as client:
     report = Loud(client, {"q": handle}, concurrency=1).run(signals=True)
 print(report, flush=True)
@@ -133,7 +133,7 @@ print(report, flush=True)
 
 
 class Process:
-    """A worker in a process of its own, that says what it does."""
+    """A worker subprocess that prints its progress."""
 
     def __init__(self, database):
         self.process = subprocess.Popen(
@@ -149,14 +149,14 @@ class Process:
         self.stdin, self.stdout = self.process.stdin, self.process.stdout
         self.stderr = self.process.stderr
 
-    def hears(self, line):
+    def expect(self, line):
         assert self.stdout.readline().strip() == line
 
-    def end(self, word=""):
-        """Let the handler finish, if there is a word; the answer is exit code and last words."""
-        self.stdin.write(word)
+    def end(self, text=""):
+        """Send `text`, close stdin, and return the exit code and the remaining output."""
+        self.stdin.write(text)
         self.stdin.close()
-        # Not communicate: it would miss what has been read ahead of the last line.
+        # communicate() would miss output that readline() has buffered.
         out, err = self.stdout.read(), self.stderr.read()
         assert err == ""
         return self.process.wait(PATIENCE), out.strip()
@@ -175,9 +175,9 @@ class Process:
 def test_signal(client, database, conn, number):
     client.enqueue_many("q", [1, 2])
     with Process(database) as process:
-        process.hears("begun")
+        process.expect("begun")
         process.process.send_signal(number)
-        process.hears("stopping False")
+        process.expect("stopping False")
         assert process.end("finish\n") == (0, str(Report(claimed=1, acked=1)))
     assert states(conn) == [("ready", 0)]
 
@@ -185,36 +185,36 @@ def test_signal(client, database, conn, number):
 def test_second_signal(client, database, conn):
     client.enqueue("q")
     with Process(database) as process:
-        process.hears("begun")
+        process.expect("begun")
         process.process.send_signal(signal.SIGTERM)
-        process.hears("stopping False")
+        process.expect("stopping False")
         process.process.send_signal(signal.SIGTERM)
-        process.hears("stopping True")
+        process.expect("stopping True")
         assert process.process.wait(PATIENCE) == 0
         assert process.end() == (0, str(Report(claimed=1, left=1)))
     assert states(conn) == [("running", 1)]
 
 
 def test_signal_just_before_the_sleep(client, conn, monkeypatch):
-    """The loop has looked, and is about to wait: it must not wait for another word."""
+    """A signal between the dispatcher's last check and its wait must still wake it."""
     client.enqueue("q")
     gate = Gate()
-    look = Dispatcher._next_action_at
-    told = []
+    next_action_at = Dispatcher._next_action_at
+    signalled = []
 
     def interrupted(self):
-        answer = look(self)
-        if gate.jobs and self._draining not in told:
-            told.append(self._draining)
+        when = next_action_at(self)
+        if gate.jobs and self._draining not in signalled:
+            signalled.append(self._draining)
             signal.raise_signal(signal.SIGTERM)
-        return answer
+        return when
 
     monkeypatch.setattr(Dispatcher, "_next_action_at", interrupted)
     began = time.monotonic()
     report = Worker(client, {"q": gate}, concurrency=1).run(signals=True)
     took = time.monotonic() - began
     gate.open.set()
-    assert told == [False, True]
+    assert signalled == [False, True]
     assert report == Report(claimed=1, left=1)
     assert took < PATIENCE
     assert states(conn) == [("running", 1)]
@@ -223,10 +223,10 @@ def test_signal_just_before_the_sleep(client, conn, monkeypatch):
 def test_killed_worker_loses_nothing(client, database, conn):
     client.enqueue("q", 1)
     with Process(database) as process:
-        process.hears("begun")
+        process.expect("begun")
         process.process.kill()
         process.process.wait(PATIENCE)
-    # Not before its lease has ended; here an hour passes in one statement.
+    # Expire the lease instead of waiting for it.
     conn.execute("update pgq_sql.job set lease_until = lease_until - interval '1 hour'")
     record = Record()
     with running(Worker(client, {"q": record})):
@@ -234,7 +234,7 @@ def test_killed_worker_loses_nothing(client, database, conn):
     assert record.jobs[0].attempt == 2
 
 
-def test_handlers_of_the_process_come_back(client):
+def test_signal_handlers_are_restored(client):
     before = signal.getsignal(signal.SIGTERM)
     Worker(client, {"q": Record()}).run(signals=True, until_idle=True)
     assert signal.getsignal(signal.SIGTERM) is before

@@ -1,4 +1,4 @@
-"""`job.transaction()`: what a handler does and its job's ack commit together, or neither does."""
+"""`job.transaction()` and `job.ack()` commit the handler's writes atomically with the ack."""
 
 import asyncio
 from dataclasses import fields
@@ -67,8 +67,7 @@ def test_neither_commits(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_commit_that_fails(client, conn):
-    """What is told is what happened: the connection is lost before the commit."""
+def test_connection_lost_before_commit(client, conn):
 
     def handle(job):
         with job.transaction() as mine:
@@ -81,13 +80,13 @@ def test_a_commit_that_fails(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_an_answer_of_the_commit_that_is_lost(client, conn):
-    """It was carried out: the job is gone, its effect is there once, and nothing runs again."""
+def test_commit_response_lost(client, conn):
+    """The job has one effect and does not run again."""
 
     def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
-        # As if the answer had not come.
+        # Make the worker forget that the commit succeeded.
         job._transaction.committed = job._transaction.committing = False
         raise psycopg.OperationalError("the connection was lost")
 
@@ -96,7 +95,7 @@ def test_an_answer_of_the_commit_that_is_lost(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_lease_that_is_lost(client, conn):
+def test_lease_lost_before_transaction(client, conn):
     errors = []
 
     def handle(job):
@@ -115,7 +114,7 @@ def test_a_lease_that_is_lost(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_a_lease_that_runs_out_in_it(client, conn):
+def test_lease_expires_during_transaction(client, conn):
     def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
@@ -128,7 +127,7 @@ def test_a_lease_that_runs_out_in_it(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_what_comes_after_it_does_not_undo_it(client, conn):
+def test_exception_after_commit_keeps_ack(client, conn):
     def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
@@ -139,21 +138,21 @@ def test_what_comes_after_it_does_not_undo_it(client, conn):
     assert scalar(conn, JOBS) == 0
 
 
-def test_renewals_after_it_do_not_count_the_job_as_lost(client, conn):
+def test_committed_job_is_not_counted_as_lost(client, conn):
     client.enqueue("q", visibility_timeout=timedelta(seconds=2))
     conn.execute("delete from pgq_sql.job where id = 1")
 
     def handle(job):
         with job.transaction() as mine:
             mine.execute(WRITE)
-        # A renewal comes when a third of the lease is over.
+        # Outlast the renewal that is due after a third of the lease.
         conn.execute("select pg_sleep(1.5)")
 
     assert Worker(client, {"q": handle}).run(until_idle=True) == Report(claimed=1, acked=1)
 
 
-def test_as_many_at_once_as_there_are_threads(client, conn):
-    """Renewals and acks have connections of their own beside them."""
+def test_one_transaction_per_thread(client, conn):
+    """Open transactions do not use up the connections for renewals and acks."""
     client.enqueue_many("q", list(range(30)))
 
     def handle(job):
@@ -198,7 +197,7 @@ class TestAsync:
         assert run_async(database, {"q": handle}) == Report(claimed=3, acked=2, retried=1)
         assert scalar(conn, EFFECTS) == [1, 1]
 
-    def test_cancelled_in_it(self, client, conn, database):
+    def test_cancelled_during_transaction(self, client, conn, database):
         assert client is not None
 
         async def main():
@@ -224,7 +223,7 @@ class TestAsync:
 
 
 class TestAck:
-    """`job.ack(conn=…)`: with the effect in a transaction of the application's."""
+    """`job.ack(conn=...)` in a transaction that the application owns."""
 
     def test_commits_with_the_effect(self, client, conn, engine):
         def handle(job):
@@ -237,7 +236,7 @@ class TestAck:
         assert report == Report(claimed=1, acked=1)
         assert (scalar(conn, EFFECTS), scalar(conn, JOBS)) == ([1], 0)
 
-    def test_rolls_back_with_it(self, client, conn, engine):
+    def test_rolls_back_with_the_effect(self, client, conn, engine):
         def handle(job):
             with Session(engine) as session, session.begin():
                 session.execute(text(WRITE))
@@ -249,7 +248,7 @@ class TestAck:
         assert report == Report(claimed=2, acked=1, retried=1)
         assert scalar(conn, EFFECTS) == [1]
 
-    def test_is_refused_without_the_lease(self, client, conn, engine):
+    def test_rejected_without_the_lease(self, client, conn, engine):
         def handle(job):
             if job.token == 1:
                 client.release(job.job_id, job.token)
@@ -262,7 +261,7 @@ class TestAck:
         assert scalar(conn, EFFECTS) == [1]
 
     @pytest.mark.usefixtures("client")
-    def test_in_the_loop(self, database, conn):
+    def test_async_session(self, database, conn):
         async def main():
             engine = create_async_engine(database.replace("postgresql:", "postgresql+psycopg:", 1))
 
