@@ -7,7 +7,7 @@ import pytest
 import pgq_sql
 from pgq_sql import DeadLetter, Report, Retry, Snooze, Worker
 from pgq_sql.worker._error_text import ERROR_LIMIT
-from support.workers import SECOND, Record, states
+from support.workers import SECOND, states
 
 
 def last_error(conn):
@@ -131,15 +131,16 @@ ERROR_CASES = {
 }
 
 
-@pytest.mark.parametrize(("handler", "text"), ERROR_CASES.values(), ids=ERROR_CASES.keys())
-def test_error_text(client, conn, handler, text):
-    client.enqueue("q", max_attempts=1)
-    record = Record()
-    client.create_queue("r")
-    client.enqueue("r")
-    report = Worker(client, {"q": handler, "r": record}).run(until_idle=True)
-    assert (report.dead, report.acked) == (1, 1)
-    (row,) = conn.execute("select error from pgq_sql.dead_jobs").fetchall()
-    error = str(row[0])
-    assert text in error
-    assert len(error) <= ERROR_LIMIT
+def test_error_text(client, conn):
+    def handle(job):
+        handler, _ = ERROR_CASES[job.payload]
+        handler(job)
+
+    client.enqueue_many("q", list(ERROR_CASES), max_attempts=1)
+    assert Worker(client, {"q": handle}, concurrency=1).run(until_idle=True).dead == len(
+        ERROR_CASES
+    )
+    errors = dict(conn.execute("select payload, error from pgq_sql.dead_jobs").fetchall())
+    for name, (_, text) in ERROR_CASES.items():
+        assert text in errors[name], name
+        assert len(errors[name]) <= ERROR_LIMIT, name
