@@ -10,8 +10,8 @@ from support.servers import ROOT
 from support.sql import scalar
 
 LOAD_CHANGES = {
-    "stress pauses": stress_faults.SLOW_SPOTS,
-    "order pauses": order_faults.SLOW_SPOTS,
+    "stress pauses": stress_faults.PAUSES,
+    "order pauses": order_faults.PAUSES,
     **stress_faults.FAULTS,
     **{name: changes for name, (_, changes) in order_faults.FAULTS.items()},
 }
