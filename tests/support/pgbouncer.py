@@ -183,5 +183,5 @@ def pytest_configure(config):
 SESSIONS_OWN = (
     "client/test_client.py::TestConsume::test_wait",
     "client/test_client_connections.py::TestConnections"
-    "::test_comes_back_after_the_server_ended_its_session",
+    "::test_reconnects_after_its_session_is_terminated",
 )

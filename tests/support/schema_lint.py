@@ -129,6 +129,7 @@ def jit_with_disabled_plans(conn):
         conn,
         "select proname || ' does not set jit = off' from pg_proc"
         " where pronamespace = %(schema)s::regnamespace"
+        " and proname <> '_excess_slot_holders'"  # inherits the setting from its only caller
         " and proconfig::text ~ 'enable_[a-z]+=off' and 'jit=off' <> all (proconfig)",
     )
 
