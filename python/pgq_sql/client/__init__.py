@@ -6,7 +6,9 @@ from .._db._conninfo import pool_conninfo
 from . import _async, _sync
 
 
-class Client(_sync.Producing, _sync.Scheduling, _sync.Consuming, _sync.Controlling, _sync.Looking):
+class Client(
+    _sync.Producing, _sync.Scheduling, _sync.Consuming, _sync.Controlling, _sync.Inspecting
+):
     """Calls the queue's functions in PostgreSQL.
 
     `conninfo` is a connection string or a `psycopg_pool.ConnectionPool`. If it is None, the client
@@ -27,7 +29,7 @@ class Client(_sync.Producing, _sync.Scheduling, _sync.Consuming, _sync.Controlli
 
 
 class AsyncClient(
-    _async.Producing, _async.Scheduling, _async.Consuming, _async.Controlling, _async.Looking
+    _async.Producing, _async.Scheduling, _async.Consuming, _async.Controlling, _async.Inspecting
 ):
     """The asyncio version of `Client`, with the same methods and results.
 

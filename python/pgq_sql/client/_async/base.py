@@ -39,7 +39,7 @@ MAX_CONNECTIONS = 8
 """The connection limit of a client. Pass a pool to use more connections."""
 
 
-class Caller:
+class BaseClient:
     """Calls the functions of one schema by name."""
 
     def __init__(

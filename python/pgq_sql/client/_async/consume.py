@@ -8,10 +8,10 @@ from datetime import datetime, timedelta
 from ..._db._caller_transaction import AsyncJoinable
 from ...models import Extension, Heartbeat, Job, Outcome
 from ...words import Acked, Dead, Released, Retried
-from .base import Caller
+from .base import BaseClient
 
 
-class Consuming(Caller):
+class Consuming(BaseClient):
     """Claims and settles jobs."""
 
     async def claim(

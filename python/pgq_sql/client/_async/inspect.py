@@ -12,7 +12,7 @@ from ..._schema._versions import require_supported
 from ...errors import MIGRATE, VersionMismatch
 from ...models import Child, ChildCount, Finding, JobCount, JobState, QueueState, Route, Swept
 from ...words import State
-from .base import Caller, Row
+from .base import BaseClient, Row
 
 OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""
@@ -26,7 +26,7 @@ def _job_state(row: Row) -> JobState:
     return replace(job, retry_jitter=(float(jitter.lower), float(jitter.upper)))
 
 
-class Looking(Caller):
+class Inspecting(BaseClient):
     """Inspects jobs, queues and the schema, and runs maintenance."""
 
     async def get_job(self, job_id: int, *, conn: AsyncJoinable | None = None) -> JobState | None:

@@ -9,12 +9,12 @@ from ..._db._caller_transaction import AsyncJoinable
 from ...models import Enqueued, Outcome, TreeJob
 from ...trees import Tree, plain
 from ...words import Backoff, DedupMode, OnDead
-from .base import Caller
+from .base import BaseClient
 
 _EMPTY: Mapping[str, object] = {}
 
 
-class Producing(Caller):
+class Producing(BaseClient):
     """Enqueues and publishes jobs."""
 
     async def enqueue(

@@ -7,12 +7,12 @@ from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
 from ...words import Backoff, Misfire, Overlap
-from .base import Caller
+from .base import BaseClient
 
 _EMPTY: Mapping[str, object] = {}
 
 
-class Scheduling(Caller):
+class Scheduling(BaseClient):
     """Manages schedules."""
 
     async def schedule(

@@ -2,8 +2,8 @@
 
 from .consume import Consuming
 from .control import Controlling
-from .inspect import Looking
+from .inspect import Inspecting
 from .produce import Producing
 from .schedules import Scheduling
 
-__all__ = ["Consuming", "Controlling", "Looking", "Producing", "Scheduling"]
+__all__ = ["Consuming", "Controlling", "Inspecting", "Producing", "Scheduling"]

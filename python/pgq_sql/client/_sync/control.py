@@ -18,10 +18,10 @@ from ...words import (
     Resumed,
     Suspended,
 )
-from .base import Caller
+from .base import BaseClient
 
 
-class Controlling(Caller):
+class Controlling(BaseClient):
     """Manages queues, subscriptions, jobs and access."""
 
     def create_queue(
