@@ -81,9 +81,7 @@ def test_errors(database, client):
         'pgq: schedule "x" does not exist. See: pgq schedules\n',
     )
     result = pgq(database, "schedules", "add", "x", "q", "--cron", "* * L * *", fails=True)
-    assert result.err.startswith(
-        'pgq: cron expression is not valid: day of month "l". It is 1 to 31'
-    )
+    assert result.err.startswith('pgq: cron expression is not valid: day of month "l". Use 1 to 31')
     result = pgq(database, "schedules", "pause", "x", fails=True)
     assert result.err.startswith('pgq: no such schedule: schedule "x".')
 

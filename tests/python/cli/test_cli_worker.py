@@ -112,7 +112,7 @@ def test_until_idle(database, client, folder):
     result = worker(database, folder, "jobs:HANDLERS", "--until-idle")
     report = Report(claimed=3, acked=2, dead=1)
     assert result.out == ", ".join(f"{name} {n}" for name, n in asdict(report).items()) + "\n"
-    assert re.search(r"ERROR pgq_sql.worker: job \d+ of mails is dead: ValueError", result.err)
+    assert re.search(r"ERROR pgq_sql.worker: job \d+ .*dead-lettered: ValueError", result.err)
     (dead,) = client.list_jobs()
     assert (dead.last_error or "").startswith("ValueError: no such host")
 
@@ -199,7 +199,7 @@ def test_signal_lets_running_coroutines_finish(database, client, folder):
     assert "Traceback" not in error
 
 
-@pytest.mark.parametrize("name", ["HANDLERS", "ASYNC"])
+@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.slow)])
 def test_waits_for_an_unreachable_database(name, folder):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -228,7 +228,7 @@ def test_exits_on_permanent_errors(database, empty_database, client, folder, con
     assert "pgq migrate" in result.err
 
 
-@pytest.mark.parametrize("name", ["HANDLERS", "ASYNC"])
+@pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.slow)])
 def test_waits_for_a_missing_queue(name, database, client, folder):
     client.drop_queue("mails")
     with started(database, folder, f"jobs:{name}", "--poll-interval", "100ms") as process:

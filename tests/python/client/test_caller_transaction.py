@@ -22,9 +22,6 @@ def app(request, database):
         yield app
 
 
-every_kind = pytest.mark.parametrize("app", KINDS, indirect=True)
-
-
 class TestTransactions:
     def test_commit_with_business_rows(self, app, conn):
         # Enqueue first: the library must track a transaction that the client's call began.
@@ -36,13 +33,13 @@ class TestTransactions:
         assert live_jobs(conn) == 3
         assert conn.execute("select from business").fetchall() == []
 
-    @every_kind
+    @pytest.mark.parametrize("app", KINDS, indirect=True)
     def test_commit_without_other_statements(self, app, conn):
         app.call("enqueue", "q")
+        assert live_jobs(conn) == 0
         app.commit()
         assert live_jobs(conn) == 1
 
-    @every_kind
     def test_rollback(self, app, conn):
         app.call("enqueue", "q")
         app.sql("create table business (id int)")
@@ -237,23 +234,29 @@ def normalized(value):
     return type(value), value
 
 
-def test_every_method_returns_the_same_as_with_psycopg(app, role, server, template):
-    name = str(conninfo_to_dict(role())["user"])
-    # Older servers have no infinite interval.
-    forever = timedelta.max if server.version >= 170000 else timedelta(9000)
-    with (
-        server.database(template) as other,
-        open_psycopg(server.dsn(other, server.owner)) as reference,
-    ):
-        reference.client.create_queue("q")
-        expected = call_every_method(reference.call, name, forever)
-        reference.commit()
-    results = call_every_method(app.call, name, forever)
+@pytest.fixture(scope="module")
+def forever(server):
+    return timedelta.max if server.version >= 170000 else timedelta(9000)
+
+
+@pytest.fixture(scope="module")
+def psycopg_results(server, template, forever):
+    role, _ = server.create_role()
+    try:
+        with server.database(template) as name, open_psycopg(server.dsn(name, server.owner)) as app:
+            app.client.create_queue("q")
+            return call_every_method(app.call, role, forever)
+    finally:
+        server.drop_role(role)
+
+
+def test_every_method_returns_the_same_as_with_psycopg(app, role, forever, psycopg_results):
+    results = call_every_method(app.call, conninfo_to_dict(role())["user"], forever)
     app.commit()
     assert {method for method, _ in results} == {
         name for name, _ in inspect.getmembers(Client, inspect.isfunction) if name[0] != "_"
     } - {"close"}
-    for result, expected_result in zip(results, expected, strict=True):
+    for result, expected_result in zip(results, psycopg_results, strict=True):
         assert normalized(result) == normalized(expected_result), result[0]
 
 

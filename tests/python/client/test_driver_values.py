@@ -143,7 +143,13 @@ def test_encoding_of_the_session(database, encoding):
     engine.dispose()
 
 
-@pytest.mark.parametrize("schema", ['Odd %(queue)s %s % "x" :queue ::y \\:z $1 \' ä', "a:b", "\\"])
+@pytest.mark.parametrize(
+    "schema",
+    [
+        'Odd %(queue)s %s % "x" :queue ::y \\:z $1 \' ä',
+        *(pytest.param(name, marks=pytest.mark.slow) for name in ("a:b", "\\")),
+    ],
+)
 def test_special_characters_in_the_schema_name(empty_database, schema):
     migrate(empty_database, schema=schema)
     for kind, open_app in DRIVERS.items():
