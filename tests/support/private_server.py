@@ -20,7 +20,7 @@ from support.servers import Choice, Server, wait_until
 
 Mode = Literal["fast", "immediate"]
 
-PATIENCE = 60.0
+TIMEOUT = 60.0
 FOLLOWER = "follower"
 """A standby's name, for synchronous_standby_names."""
 SETTINGS = {
@@ -60,7 +60,7 @@ class Node:
             return False
 
         try:
-            wait_until(accepts_connections, PATIENCE, message="the start of the server")
+            wait_until(accepts_connections, TIMEOUT, message="the start of the server")
         except AssertionError as error:
             error.add_note((self.data / "log").read_text()[-2000:])
             raise
@@ -89,13 +89,13 @@ class Node:
         if self._postmaster is None or self._postmaster.poll() is None:
             self._ctl("-m", mode, "stop")
         if self._postmaster is not None:
-            self._postmaster.wait(PATIENCE)
+            self._postmaster.wait(TIMEOUT)
 
     def kill(self):
         """Send SIGKILL to the postmaster. Its children then exit on their own."""
         assert self._postmaster is not None
         self._postmaster.kill()
-        self._postmaster.wait(PATIENCE)
+        self._postmaster.wait(TIMEOUT)
 
     def kill_backend(self, pid):
         """Send SIGKILL to a backend. The server then ends all sessions and recovers."""
@@ -108,7 +108,7 @@ class Node:
                     return False
                 return True
 
-            wait_until(ended, PATIENCE, message="the end of all sessions")
+            wait_until(ended, TIMEOUT, message="the end of all sessions")
 
     def damages(self, dbname):
         """Return pg_amcheck's findings from checking each table against its indexes."""

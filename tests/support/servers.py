@@ -27,7 +27,6 @@ from pgq_sql._db._launcher import (
 
 ROOT = Path(__file__).resolve().parents[2]
 SINGLE_FILE = ROOT / "sql" / "pgq_sql.sql"
-DEBIAN = Path("/usr/lib/postgresql")
 
 BYTES_PER_SERVER = 2**30
 
