@@ -1313,8 +1313,8 @@ comment on function _check_run_options is
 create or replace function _check_settle_arrays(
   job_ids bigint[],
   tokens bigint[],
-  others text[] default '{}',
-  names text[] default '{an optional array,an optional array}'
+  others text[],
+  names text[]
 )
 returns void
 language plpgsql
@@ -5511,7 +5511,7 @@ begin
     and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
     false)
   then
-    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)]);
+    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
   end if;
   if results is not null and cardinality(ids) > 1000 then
     -- _sort_batch explains why large batches are sliced.
@@ -5675,7 +5675,7 @@ declare
   done bigint[];
   last_errors text[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
@@ -5790,7 +5790,8 @@ declare
   too_large bigint[];
 begin
   perform _check_settle_arrays(
-    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
+    '{extends,progresses}');
   perform _check_lease('extend', e) from unnest(extends) e;
   too_large := array(
     select u.id from unnest(job_ids, progresses) u (id, progress)
@@ -5892,7 +5893,7 @@ declare
   stamp timestamptz;
   done bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)]);
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then
@@ -6051,7 +6052,7 @@ declare
   done bigint[];
 begin
   perform _check_settle_arrays(
-    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then

@@ -47,7 +47,7 @@ begin
     and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
     false)
   then
-    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)]);
+    perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
   end if;
   if results is not null and cardinality(ids) > 1000 then
     -- _sort_batch explains why large batches are sliced.

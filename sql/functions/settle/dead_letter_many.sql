@@ -25,7 +25,7 @@ declare
   done bigint[];
   last_errors text[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)]);
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);

@@ -35,7 +35,8 @@ declare
   too_large bigint[];
 begin
   perform _check_settle_arrays(
-    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)]);
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
+    '{extends,progresses}');
   perform _check_lease('extend', e) from unnest(extends) e;
   too_large := array(
     select u.id from unnest(job_ids, progresses) u (id, progress)

@@ -26,7 +26,7 @@ declare
   stamp timestamptz;
   done bigint[];
 begin
-  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)]);
+  perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then

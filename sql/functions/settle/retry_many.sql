@@ -32,7 +32,7 @@ declare
   done bigint[];
 begin
   perform _check_settle_arrays(
-    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)]);
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
   if batch.slice is not null then

@@ -6,8 +6,8 @@
 create or replace function _check_settle_arrays(
   job_ids bigint[],
   tokens bigint[],
-  others text[] default '{}',
-  names text[] default '{an optional array,an optional array}'
+  others text[],
+  names text[]
 )
 returns void
 language plpgsql

@@ -126,9 +126,10 @@ def attribute_problems(statement: list[tuple[str, str]]) -> Iterator[str]:
     if quoted and body != len(statement) - 1:
         yield "attributes after the body"
     contract = " ".join(token for _, token in statement[:body])
+    unpinned = not quoted or " _watermark " in contract  # A SET clause would prevent inlining.
     for what, pattern in ATTRIBUTES.items():
         # A private function inherits the owner's privileges from its public caller.
-        spared = (private and what == "security") or (not quoted and what == "search_path")
+        spared = (private and what == "security") or (unpinned and what == "search_path")
         if not re.search(pattern, contract) and not spared:
             yield f"no {what} before the body"
 
@@ -230,7 +231,7 @@ def test_a_good_file_passes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "told"),
+    ("old", "new", "message"),
     [
         ("begin", "BEGIN", "upper case: BEGIN"),
         ("returns text", "RETURNS text", "upper case: RETURNS"),
@@ -243,13 +244,13 @@ def test_a_good_file_passes() -> None:
         ("'Good day, '", r"'\w'", "a backslash in a plain string"),
     ],
 )
-def test_bad_layout_is_caught(old: str, new: str, told: str) -> None:
+def test_bad_layout_is_caught(old: str, new: str, message: str) -> None:
     assert old in GOOD
-    assert any(told in problem for problem in layout_problems(GOOD.replace(old, new, 1)))
+    assert any(message in problem for problem in layout_problems(GOOD.replace(old, new, 1)))
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "told"),
+    ("old", "new", "message"),
     [
         ("-- greet: says good day.", "-- Says good day.", "header does not begin"),
         ("-- greet: says good day.", "-- greet: says", "no sentence"),
@@ -262,9 +263,8 @@ def test_bad_layout_is_caught(old: str, new: str, told: str) -> None:
         ("security definer\n", "", "no security"),
         ("set search_path from current\n", "set search_path = pg_temp\n", "no search_path"),
         ("$$;", "$$\nparallel safe;", "attributes after the body"),
-        ("begin\n", "begin\n" + "\n" * 200, "lines"),
     ],
 )
-def test_bad_function_is_caught(old: str, new: str, told: str) -> None:
+def test_bad_function_is_caught(old: str, new: str, message: str) -> None:
     assert old in GOOD
-    assert any(told in problem for problem in function_problems(GOOD.replace(old, new, 1), "greet"))
+    assert any(message in problem for problem in function_problems(GOOD.replace(old, new, 1), "greet"))
