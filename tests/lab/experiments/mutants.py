@@ -7,7 +7,6 @@ it is listed as [equivalent](../tests/harness/mutation/equivalent.py) to the ori
 """
 
 import json
-import os
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
@@ -29,8 +28,6 @@ def add_options(add):
 
 
 def run(options):
-    # The runner's pytest processes must not deselect the slow tests.
-    os.environ["PYTEST_ADDOPTS"] = "-m ''"
     only = set(options.only)
     selected = [m for m in mutants() if not only or only & {m.name, m.function, m.kind}]
     if not selected:
