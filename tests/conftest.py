@@ -12,7 +12,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from harness.mutation.mutations import named, plant
+from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
 from support import pgtap
 from support.fixtures import CHOICE, dbname_of, no_session_left
@@ -112,7 +112,7 @@ def template(request, server):
         install(server.dsn(name, server.owner))
         if mutant := request.config.getoption("--mutant"):
             with psycopg.connect(server.dsn(name, server.owner)) as conn:
-                plant(conn, named(mutant))
+                install_mutant(conn, named(mutant))
         yield name
 
 

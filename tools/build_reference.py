@@ -8,14 +8,16 @@ from __future__ import annotations
 import re
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+import psycopg
+from psycopg import Connection
+
+from pgq_sql._db._launcher import Cluster
+from pgq_sql._schema._install import migrate
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs" / "reference" / "sql.md"
 FIX = "make reference"
-
-if TYPE_CHECKING:
-    from psycopg import Connection
 
 HEAD = """\
 <!-- Written by tools/build_reference.py: edit the COMMENTs in sql/, then `make reference`. -->
@@ -107,19 +109,9 @@ def _plain(text: str) -> str:
 
 def main(arguments: list[str]) -> int:
     """Write the page, or with --check fail if it is out of date."""
-    sys.path.insert(0, str(ROOT / "tests"))
-    import psycopg
-
-    from support.servers import Choice, install
-
-    server = Choice.of(None, {}).start()
-    try:
-        with server.database() as name:
-            install(server.dsn(name, server.owner))
-            with psycopg.connect(server.dsn(name, server.owner)) as conn:
-                page = render(conn)
-    finally:
-        server.close()
+    with Cluster() as cluster, psycopg.connect(cluster.uri) as conn:
+        migrate(cluster.uri)
+        page = render(conn)
     if "--check" in arguments:
         if not PAGE.exists() or PAGE.read_text() != page:
             print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")

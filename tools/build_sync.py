@@ -25,8 +25,8 @@ NAMES = {
     "asyncio": "threading",
 }
 TITLES = {
-    "for asyncio. `make sync` writes `_sync` from here: edit only this.": (
-        "for threads. Written by `make sync` from `_async`: edit there."
+    "AsyncClient. `make sync` generates `_sync` from this package.": (
+        "Client. Generated from `_async` by `make sync`; do not edit."
     )
 }
 

@@ -35,12 +35,24 @@ from .models import (
     TreeJob,
 )
 from .trees import Tree
-from .worker import AsyncWorker, Report, Worker
-from .worker._async_runner import AsyncBatch, AsyncHandlers, AsyncRunningJob
-from .worker._consumers import BatchConsumer, Consumer, Handlers
-from .worker._jobs import Batch, Lost, RunningJob
-from .worker._schedules import Schedule
-from .worker._settlements import DeadLetter, Retry, Snooze
+from .worker import (
+    AsyncBatch,
+    AsyncHandlers,
+    AsyncRunningJob,
+    AsyncWorker,
+    Batch,
+    BatchConsumer,
+    Consumer,
+    DeadLetter,
+    Handlers,
+    Lost,
+    Report,
+    Retry,
+    RunningJob,
+    Schedule,
+    Snooze,
+    Worker,
+)
 
 __all__ = [
     "AsyncBatch",

@@ -23,7 +23,7 @@ VALID = {
 # Optional arguments without which these functions reject every call.
 EXTRA_ARGUMENTS = {"schedule": {"cron": "'@daily'"}, "next_runs": {"cron": "'@daily'"}}
 
-ODD = {
+UNUSUAL = {
     "text": [
         "''", "'a''b\"%s $1 \\'", "repeat('x', 100)", "repeat('x', 101)",
         "repeat('é', 60)", "E'\\n'", "'😀'", "'Q'",
@@ -49,13 +49,13 @@ ODD = {
 }  # fmt: skip
 
 for _type in ("text", "integer", "bigint", "interval", "timestamptz", "jsonb"):
-    ODD[f"{_type}[]"] = [
+    UNUSUAL[f"{_type}[]"] = [
         "'{}'",
         "'{null,null}'",
         "'{{null,null}}'",
-        f"array[{ODD[_type][0]}, {ODD[_type][1]}]",
-        f"array[{ODD[_type][0]}]",
-        f"array[{ODD[_type][-1]}, {ODD[_type][-2]}]",
+        f"array[{UNUSUAL[_type][0]}, {UNUSUAL[_type][1]}]",
+        f"array[{UNUSUAL[_type][0]}]",
+        f"array[{UNUSUAL[_type][-1]}, {UNUSUAL[_type][-2]}]",
     ]
 
 # Intervals can be infinite since PostgreSQL 17.
@@ -76,7 +76,7 @@ def calls(conn):
         valid |= EXTRA_ARGUMENTS.get(str(name), {})
         for argument, kind in arguments:
             kind = kind.replace("timestamp with time zone", "timestamptz")
-            values = ["null", *ODD[kind]]
+            values = ["null", *UNUSUAL[kind]]
             if conn.info.server_version >= 170000:
                 values += SINCE_17.get(kind, [])
             for value in values:

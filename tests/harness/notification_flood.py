@@ -4,7 +4,7 @@ import time
 from dataclasses import dataclass
 from datetime import timedelta
 
-from support.proxied_worker import PATIENCE, Work, at_work
+from support.proxied_worker import WAIT_TIMEOUT, Work, running_worker
 from support.proxy import Proxy
 from support.servers import wait_until
 from support.sql import scalar
@@ -62,12 +62,12 @@ def flood_idle_worker(kind, database, conn, sender, seconds):
         "poll_interval": timedelta(seconds=POLL_INTERVAL),
         "listener_dsn": database,
     }
-    with Proxy(database) as proxy, at_work(kind, proxy.dsn, Work(), **options) as worker:
-        wait_until(lambda: listening(conn), PATIENCE)
+    with Proxy(database) as proxy, running_worker(kind, proxy.dsn, Work(), **options) as worker:
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         channel = scalar(conn, "select pgq_sql.wait_begin('q')")
         # Wait until the worker has backed off to one poll per interval.
         before = proxy.count(".claim(")
-        wait_until(lambda: proxy.count(".claim(") >= before + 8, PATIENCE)
+        wait_until(lambda: proxy.count(".claim(") >= before + 8, WAIT_TIMEOUT)
         before, started = proxy.count(".claim("), time.monotonic()
         sent = flood(sender, str(channel), seconds, ARBITRARY)
         polls = proxy.count(".claim(") - before

@@ -23,7 +23,7 @@ from support.servers import ROOT, SINGLE_FILE
 NEWEST = "0002"
 
 # A schema name with every character that needs quoting somewhere.
-ODD = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'
+ODD_SCHEMA = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'
 
 
 @dataclass(frozen=True)
@@ -95,7 +95,7 @@ def psql(dsn: str, *arguments: str | Path, text: str | None = None, fails: bool 
 
 
 @dataclass(frozen=True)
-class Way:
+class InstallMethod:
     """The commands that install, remove and migrate a schema."""
 
     up: Callable[[str, str, Path], object]
@@ -151,8 +151,8 @@ def _alembic_offline(dsn: str, schema: str, *arguments: str) -> None:
     psql(dsn, text=alembic(None, "-x", f"schema={schema}", *arguments, "--sql").out)
 
 
-def _application(driver: str) -> Way:
-    return Way(
+def _application(driver: str) -> InstallMethod:
+    return InstallMethod(
         lambda dsn, schema, folder: alembic(
             dsn, "upgrade", "head", cwd=application(folder, schema, driver)
         ),
@@ -168,30 +168,30 @@ def _application_offline(dsn: str, schema: str, folder: Path, *arguments: str) -
     psql(dsn, text=alembic(None, *arguments, "--sql", cwd=project).out)
 
 
-WAYS = {
-    "psql -f pgq_sql.sql": Way(
+INSTALL_METHODS = {
+    "psql -f pgq_sql.sql": InstallMethod(
         lambda dsn, schema, _: psql(dsn, "-v", f"schema={schema}", "-f", SINGLE_FILE),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
         _migrate_sql,  # The single file only installs; psql users upgrade with `pgq sql`.
     ),
-    "pgq sql": Way(
+    "pgq sql": InstallMethod(
         lambda dsn, schema, _: _sql(dsn, schema),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
         _migrate_sql,
     ),
-    "pgq migrate": Way(
+    "pgq migrate": InstallMethod(
         lambda dsn, schema, _: pgq(dsn, "migrate", "--schema", schema),
         lambda dsn, schema, _: pgq(
             dsn, "migrate", "--schema", schema, "--downgrade", "--to", "base"
         ),
         _migrate_cli,
     ),
-    "alembic": Way(
+    "alembic": InstallMethod(
         lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "upgrade", "head"),
         lambda dsn, schema, _: alembic(dsn, "-x", f"schema={schema}", "downgrade", "base"),
         _migrate_alembic,
     ),
-    "alembic --sql": Way(
+    "alembic --sql": InstallMethod(
         lambda dsn, schema, _: _alembic_offline(dsn, schema, "upgrade", "head"),
         lambda dsn, schema, _: _alembic_offline(dsn, schema, "downgrade", f"{NEWEST}:base"),
         _migrate_alembic_offline,
@@ -199,7 +199,7 @@ WAYS = {
     "application, psycopg": _application("psycopg"),
     "application, psycopg2": _application("psycopg2"),
     "application, asyncpg": _application("asyncpg"),
-    "application --sql": Way(
+    "application --sql": InstallMethod(
         lambda dsn, schema, folder: _application_offline(dsn, schema, folder, "upgrade", "head"),
         lambda dsn, schema, folder: _application_offline(
             dsn, schema, folder, "downgrade", "app_3:base"

@@ -180,7 +180,7 @@ def pytest_configure(config):
 
 
 # These tests depend on session state, which transaction pooling does not preserve.
-SESSIONS_OWN = (
+NEED_SESSION_STATE = (
     "client/test_client.py::TestConsume::test_wait",
     "client/test_client_connections.py::TestConnections"
     "::test_reconnects_after_its_session_is_terminated",

@@ -21,7 +21,7 @@ from support.servers import Choice, Server, wait_until
 Mode = Literal["fast", "immediate"]
 
 TIMEOUT = 60.0
-FOLLOWER = "follower"
+STANDBY_NAME = "follower"
 """A standby's name, for synchronous_standby_names."""
 SETTINGS = {
     "listen_addresses": "",
@@ -70,7 +70,7 @@ class Node:
             **SETTINGS,
             "unix_socket_directories": self.server.host,
             "port": str(self.server.port),
-            "cluster_name": FOLLOWER,
+            "cluster_name": STANDBY_NAME,
         }
         options = [f"--{name}={value}" for name, value in settings.items()]
         with (self.data / "log").open("a") as log:
@@ -110,7 +110,7 @@ class Node:
 
             wait_until(ended, TIMEOUT, message="the end of all sessions")
 
-    def damages(self, dbname):
+    def amcheck(self, dbname):
         """Return pg_amcheck's findings from checking each table against its indexes."""
         server = self.server
         address = ("-h", server.host, "-p", str(server.port), "-U", server.user, "-w", "-d", dbname)

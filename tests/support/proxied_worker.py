@@ -29,7 +29,7 @@ from support.servers import Connection, wait_until
 
 AnyJob: TypeAlias = RunningJob | AsyncRunningJob
 
-PATIENCE = 60.0
+WAIT_TIMEOUT = 60.0
 EFFECT = "insert into effects select %s"
 
 both = pytest.mark.parametrize("kind", ["sync", "async"])
@@ -87,7 +87,7 @@ class Work:
 
     def wait(self, count: int) -> None:
         """Wait until the handler has been called `count` times."""
-        wait_until(lambda: len(self.jobs) >= count, PATIENCE, message=f"{count} runs")
+        wait_until(lambda: len(self.jobs) >= count, WAIT_TIMEOUT, message=f"{count} runs")
 
 
 @dataclass
@@ -105,13 +105,13 @@ class RunningWorker:
         """Wait until the report reaches the given counts."""
         wait_until(
             lambda: all(getattr(self.report, name) >= count for name, count in counts.items()),
-            PATIENCE,
+            WAIT_TIMEOUT,
             message=str(counts),
         )
 
 
 @contextmanager
-def at_work(
+def running_worker(
     kind: str, dsn: str, work: Work, *, timeout: timedelta | None = None, **options: Any
 ) -> Iterator[RunningWorker]:
     """Run a "sync" or "async" worker on queue q, with `timeout` as the handler timeout.
@@ -136,12 +136,12 @@ def at_work(
 
     with ThreadPoolExecutor(1) as executor:
         end = executor.submit(run_threads if kind == "sync" else lambda: asyncio.run(run_loop()))
-        running = RunningWorker(made.result(PATIENCE), end)
+        running = RunningWorker(made.result(WAIT_TIMEOUT), end)
         try:
             yield running
         finally:
             running.worker.stop()
-            end.result(PATIENCE)
+            end.result(WAIT_TIMEOUT)
 
 
 @contextmanager
@@ -157,7 +157,7 @@ def restoring(proxy: Proxy) -> Iterator[None]:
 
 def all_done(conn: Connection) -> None:
     """Wait until no job is left."""
-    wait_until(lambda: not _rows(conn, "select from pgq_sql.jobs limit 1"), PATIENCE)
+    wait_until(lambda: not _rows(conn, "select from pgq_sql.jobs limit 1"), WAIT_TIMEOUT)
 
 
 def effects(conn: Connection) -> Counter[int]:

@@ -30,12 +30,12 @@ NO_ENCRYPTION = {"sslmode": "disable", "gssencmode": "disable"}
 class Trap:
     """A fault to inject when a client sends a statement that contains `text`.
 
-    With `carried_out`, the server runs the statement, and commits it unless a transaction block is
+    With `executed`, the server runs the statement, and commits it unless a transaction block is
     open, but the response is dropped. Otherwise the server never receives the statement.
     """
 
     text: bytes
-    carried_out: bool
+    executed: bool
     then: Literal["reset", "end", "blackhole"]
     times: int
     triggered: threading.Semaphore = field(default_factory=lambda: threading.Semaphore(0))
@@ -165,7 +165,7 @@ class Link:
         if text is not None:
             trap = self._proxy._trap(text)
             if trap is not None:
-                if not trap.carried_out:
+                if not trap.executed:
                     self._trigger(trap)
                     return False
                 self._trap, self._trapped_at = trap, self._requests
@@ -307,12 +307,12 @@ class Proxy:
         self,
         text: str,
         *,
-        carried_out: bool,
+        executed: bool,
         then: Literal["reset", "end", "blackhole"] = "reset",
         times: int = 1,
     ) -> Trap:
         """Inject a fault into the next `times` statements that contain `text`."""
-        trap = Trap(text.encode(), carried_out, then, times)
+        trap = Trap(text.encode(), executed, then, times)
         self._traps.append(trap)
         return trap
 

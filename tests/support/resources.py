@@ -7,7 +7,7 @@ import threading
 from contextlib import suppress
 
 # A timeout, in seconds, that is generous even on a loaded machine.
-PATIENCE = 60.0
+WAIT_TIMEOUT = 60.0
 
 
 def files() -> dict[int, str]:

@@ -63,7 +63,7 @@ class Before:
     """The highest job id."""
 
 
-def live(conn: Connection, worker: str) -> Before:
+def populate(conn: Connection, worker: str) -> Before:
     """Fill a new installation with sample data, and lease some jobs."""
     conn.execute("set search_path = pgq_sql")
     conn.execute(LIFE.encode())
@@ -133,11 +133,11 @@ def move(old: Server, dumps: Path, new: Server, restores: Path) -> None:
             source, target = old.dsn(there, old.owner), new.dsn(here, old.owner, password)
             install(source)
             with psycopg.connect(source, autocommit=True) as conn:
-                before = live(conn, worker)
+                before = populate(conn, worker)
                 copy(source, target, "custom", dumps, restores)
                 with psycopg.connect(target, autocommit=True) as restored:
                     same_rows(restored, conn)
-                    goes_on(restored, new.dsn(here, worker, password), before)
+                    assert_queues_work(restored, new.dsn(here, worker, password), before)
             new.drop_role(worker, here)
             old.drop_role(worker, there)
     finally:
@@ -153,7 +153,7 @@ def same_rows(restored: Connection, conn: Connection) -> None:
         assert found
 
 
-def goes_on(conn: Connection, worker: str, before: Before) -> None:
+def assert_queues_work(conn: Connection, worker: str, before: Before) -> None:
     """Assert that leases settle, pending jobs run, and no id or token is issued twice."""
     conn.execute("set search_path = pgq_sql")
     assert conn.execute("select * from doctor()").fetchall() == []

@@ -8,7 +8,7 @@ import sys
 import time
 from contextlib import contextmanager
 
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 
 @contextmanager
@@ -32,7 +32,7 @@ def on_a_terminal(dsn, *arguments):
 def read_until(terminal, text):
     """Read from the terminal until `text` appears, and return all that was read."""
     output = b""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + WAIT_TIMEOUT
     while text not in output:
         ready, _, _ = select.select([terminal], [], [], max(0.0, deadline - time.monotonic()))
         assert ready, f"expected {text!r}, got {output!r}"

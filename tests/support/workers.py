@@ -15,7 +15,7 @@ import psycopg
 from pgq_sql import Client, Job, Report, RunningJob, Worker
 from support.servers import Connection, wait_until
 
-PATIENCE = 20.0
+WAIT_TIMEOUT = 20.0
 """The timeout, in seconds, for conditions that normally hold almost immediately."""
 NEVER = 1000.0
 """An interval, in seconds, that does not elapse during a test."""
@@ -32,7 +32,7 @@ def running(worker: Worker) -> Iterator[Future[Report]]:
         finally:
             worker.stop()
             # Check even after a test failure, which the worker's exception may explain.
-            future.result(PATIENCE)
+            future.result(WAIT_TIMEOUT)
 
 
 class Record:
@@ -50,7 +50,7 @@ class Record:
 
     def wait(self, count: int) -> None:
         """Wait until the handler has been called `count` times."""
-        wait_until(lambda: len(self.jobs) >= count, PATIENCE, message=f"{count} jobs")
+        wait_until(lambda: len(self.jobs) >= count, WAIT_TIMEOUT, message=f"{count} jobs")
 
 
 class Gate(Record):

@@ -33,7 +33,7 @@ DEFAULTS: dict[str, str | int] = {
 }
 
 
-def complete(conninfo: str | None) -> str:
+def with_defaults(conninfo: str | None) -> str:
     """Add `DEFAULTS` to a connection string. None selects PGQ_DSN or libpq's variables."""
     text = os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo
     # Accept SQLAlchemy URLs by removing the driver name.
@@ -45,7 +45,7 @@ def complete(conninfo: str | None) -> str:
     return make_conninfo(text, fallback_application_name="pgq_sql", **missing)
 
 
-def lives(conn: AnyConnection) -> bool:
+def is_alive(conn: AnyConnection) -> bool:
     """Return whether an idle connection appears to be open, without a round trip."""
     if conn.pgconn.status != ConnStatus.OK:
         return False

@@ -14,24 +14,24 @@ import psycopg
 
 from ._conninfo import AnyConnection
 
-CANCEL_PATIENCE = 5.0
+CANCEL_TIMEOUT = 5.0
 """Timeout of a cancel request, in seconds."""
 
 
-class Line:
+class AbortableConnection:
     """A context manager that lets other threads abort a connection while it is in use.
 
     An aborted connection is closed when the context exits.
     """
 
-    __slots__ = ("_conn", "_exited", "_lock", "_socket", "is_cut")
+    __slots__ = ("_conn", "_exited", "_lock", "_socket", "aborted")
 
     def __init__(self, conn: AnyConnection) -> None:
         self._conn = conn
         # A duplicate descriptor cannot be reused for another socket if the connection is closed.
         self._socket = socket.socket(fileno=os.dup(conn.fileno()))
         self._lock = threading.Lock()
-        self._exited = self.is_cut = False
+        self._exited = self.aborted = False
 
     def __enter__(self) -> Self:
         return self
@@ -45,22 +45,22 @@ class Line:
         with self._lock:
             self._exited = True
         self._socket.close()
-        if self.is_cut:
+        if self.aborted:
             # A late cancel request could otherwise affect the connection's next user. Unlike
             # close(), finish() is synchronous for an AsyncConnection too.
             self._conn.pgconn.finish()
 
-    def cut(self, *, at_once: bool = False) -> None:
+    def abort(self, *, immediately: bool = False) -> None:
         """Abort the connection if it is still in use. Does not block.
 
-        Unless `at_once` is set, a cancel request is sent first, because a backend that is waiting
+        Unless `immediately` is set, a cancel request is sent first, because a backend that is waiting
         for a lock does not notice a closed socket.
         """
         with self._lock:
-            if self._exited or self.is_cut:
+            if self._exited or self.aborted:
                 return
-            self.is_cut = True
-        if at_once:
+            self.aborted = True
+        if immediately:
             self._shut_down()
         else:
             threading.Thread(target=self._cancel_and_shut_down, name="pgq-cut", daemon=True).start()
@@ -78,6 +78,6 @@ class Line:
             # Before libpq 17, a cancel request blocks the whole interpreter.
             return
         with suppress(psycopg.Error):
-            request = self._conn.cancel_safe(timeout=CANCEL_PATIENCE)
+            request = self._conn.cancel_safe(timeout=CANCEL_TIMEOUT)
             if request is not None:  # an AsyncConnection returns a coroutine
                 asyncio.run(request)

@@ -14,7 +14,7 @@ import psycopg
 import typer
 from psycopg import sql
 
-from .._db._conninfo import complete
+from .._db._conninfo import with_defaults
 from .._schema import _install
 from ..client import Client
 from ..errors import NotAllowed, QueueNotFound
@@ -69,7 +69,7 @@ def _dsn_hint(dsn: str) -> str:
 
 
 @contextmanager
-def reaching(dsn: str) -> Iterator[None]:
+def connection_hint(dsn: str) -> Iterator[None]:
     """Add the source of the connection string to an `Unreachable` error."""
     try:
         yield
@@ -81,7 +81,7 @@ def reaching(dsn: str) -> Iterator[None]:
 def check_dsn(dsn: str, hint: str = "") -> None:
     """Raise `Unreachable` if the connection string is malformed."""
     try:
-        complete(dsn)
+        with_defaults(dsn)
     except psycopg.ProgrammingError as error:
         raise _install.Unreachable(
             f"not a connection string: {_install.with_hint(error)}", hint=hint or _dsn_hint(dsn)

@@ -15,7 +15,7 @@ from ..client import Client
 from ..client._views import view_rows
 from ..errors import VersionMismatch
 from ..models import Finding
-from ..worker._listener import HEARS_WITHIN, TRIAL
+from ..worker._listener import PROBE_CHANNEL, PROBE_TIMEOUT
 from ._base import FAILED, AsJson, Dsn, Schema, is_unreachable, open_client
 from ._output import print_json
 from ._tables import print_table
@@ -74,14 +74,14 @@ def _clock_offset(client: Client) -> tuple[float, float]:
 
 def _check_notifications(client: Client) -> Iterator[Finding]:
     """Check that a listening connection receives a notification sent from another one."""
-    channel, token = sql.Identifier(TRIAL), secrets.token_hex(8)
+    channel, token = sql.Identifier(PROBE_CHANNEL), secrets.token_hex(8)
     try:
         with client._connect() as listener:
             listener.execute(sql.SQL("listen {}").format(channel))
-            view_rows(client, f"select pg_notify('{TRIAL}', '{token}')")
+            view_rows(client, f"select pg_notify('{PROBE_CHANNEL}', '{token}')")
             # Workers and concurrent runs of doctor use the same channel.
             received = any(
-                item.payload == token for item in listener.notifies(timeout=HEARS_WITHIN)
+                item.payload == token for item in listener.notifies(timeout=PROBE_TIMEOUT)
             )
             # Behind a pooler, the server session outlives this connection.
             listener.execute(sql.SQL("unlisten {}").format(channel))

@@ -17,8 +17,8 @@ from ._base import (
     AsJson,
     Dsn,
     Schema,
+    connection_hint,
     fail,
-    reaching,
 )
 from ._output import print_json
 
@@ -49,7 +49,7 @@ def migrate(
     if check:
         _check(dsn, schema, _install.resolve(to), as_json)
         return
-    with reaching(dsn):
+    with connection_hint(dsn):
         change = _install.migrate(dsn, to=to, schema=schema, downgrade=downgrade)
     if as_json:
         repaired = {"repaired": True} if change.repaired else {}
@@ -68,7 +68,7 @@ def _check(dsn: str, schema: str, target: str, as_json: bool) -> None:
         else:
             print(f'schema "{schema}" is at {release}')
 
-    with reaching(dsn), _install.connect(dsn) as conn:
+    with connection_hint(dsn), _install.connect(dsn) as conn:
         try:
             state = _install.status(conn, schema)
         except VersionMismatch:

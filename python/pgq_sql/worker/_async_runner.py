@@ -12,10 +12,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Self
 
-from ._async_jobs import AsyncBatch as AsyncBatch
-from ._async_jobs import AsyncRunningJob as AsyncRunningJob
 from ._consumers import AnyConsumer, BatchConsumer
-from ._consumers import AsyncHandlers as AsyncHandlers
 from ._runner import RunnerEvents, Unit
 from ._settlements import Settlement, from_exception, from_result, released
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import psycopg
 
 from .._db._conninfo import AnyConnection
-from .._db._socket_abort import Line
+from .._db._socket_abort import AbortableConnection
 from ._watchdog import Watchdog
 
 CALL_TIMEOUT = 15.0
@@ -25,10 +25,10 @@ class NoResponse(psycopg.OperationalError):
 class Call:
     """A database call in progress and its deadline."""
 
-    __slots__ = ("_seconds", "_watchdog", "deadline", "line")
+    __slots__ = ("_seconds", "_watchdog", "abortable", "deadline")
 
-    def __init__(self, line: Line, watchdog: Watchdog, seconds: float) -> None:
-        self.line = line
+    def __init__(self, abortable: AbortableConnection, watchdog: Watchdog, seconds: float) -> None:
+        self.abortable = abortable
         self._watchdog = watchdog
         self._seconds = seconds
         self.restart()
@@ -61,20 +61,20 @@ class CallTimeout:
     def guard(self, conn: AnyConnection, timeout: float = math.inf) -> Iterator[Call]:
         """Abort `conn` and raise NoResponse if the block's call exceeds the timeout."""
         seconds = min(self._seconds, timeout)
-        with Line(conn) as line:
-            call = Call(line, self._watchdog, seconds)
+        with AbortableConnection(conn) as abortable:
+            call = Call(abortable, self._watchdog, seconds)
             with self._lock:
                 self._calls.add(call)
             self._watchdog.wake_by(call.deadline)
             if self._watchdog.aborting:
                 # The watchdog thread may already have exited.
-                line.cut(at_once=True)
+                abortable.abort(immediately=True)
             try:
                 yield call
             except psycopg.OperationalError as error:
-                if line.is_cut and self._watchdog.aborting:
+                if abortable.aborted and self._watchdog.aborting:
                     raise NoResponse("the worker is stopping") from error
-                if line.is_cut:
+                if abortable.aborted:
                     raise NoResponse(f"no response within {seconds:g} s") from error
                 raise
             finally:
@@ -85,7 +85,7 @@ class CallTimeout:
         with self._lock:
             for call in self._calls:
                 if call.deadline <= now or self._watchdog.aborting:
-                    call.line.cut(at_once=self._watchdog.aborting)
+                    call.abortable.abort(immediately=self._watchdog.aborting)
             return min(
                 (call.deadline for call in self._calls if call.deadline > now), default=math.inf
             )

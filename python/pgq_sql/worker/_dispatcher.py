@@ -126,10 +126,10 @@ class Dispatcher:
             self.abandon(job)
             self._timed_out.add(job.key)
             self._enqueue_settlements([from_timeout(self._pollers[job.queue].consumer, job)])
-        if job._transaction.line is not None:
+        if job._transaction.abortable is not None:
             # The handler's transaction locks the job's row, which would block this settlement and
             # the others in its batch.
-            job._transaction.line.cut()
+            job._transaction.abortable.abort()
 
     def lost(self, job: HeldJob) -> None:
         """Count, log and abandon a job whose lease renewal was rejected."""

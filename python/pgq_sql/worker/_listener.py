@@ -27,9 +27,9 @@ PING_INTERVAL = 30.0
 """Seconds of inactivity after which the listener checks its connection."""
 RETRY_INTERVAL = 60.0
 """Seconds to wait after LISTEN was rejected or the probe failed."""
-HEARS_WITHIN = 5.0
+PROBE_TIMEOUT = 5.0
 """Seconds to wait for the probe notification."""
-TRIAL = "pgq_sql.trial"
+PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
 
 
@@ -149,13 +149,17 @@ class _Session:
         A pooler in transaction mode accepts LISTEN but delivers nothing, and `wait_begin` would
         leave its lock on a server session that other clients use.
         """
-        listener, channel, nonce = self._listener, sql.Identifier(TRIAL), secrets.token_hex(8)
+        listener, channel, nonce = (
+            self._listener,
+            sql.Identifier(PROBE_CHANNEL),
+            secrets.token_hex(8),
+        )
         with self._call_timeout():
             self._conn.execute(sql.SQL("listen {}").format(channel))
         with listener._client._borrow() as other, listener._call_timeout.guard(other):
-            other.execute("select pg_notify(%s, %s)", [TRIAL, nonce])
-        deadline = time.monotonic() + HEARS_WITHIN
-        while not (received := (TRIAL, nonce) in self._received) and not listener._closed:
+            other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
+        deadline = time.monotonic() + PROBE_TIMEOUT
+        while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:
             if (left := deadline - time.monotonic()) <= 0:
                 break
             selector.select(left)

@@ -11,7 +11,7 @@ import psycopg
 from psycopg.pq import TransactionStatus
 
 from .._db._conninfo import AnyConnection
-from .._db._socket_abort import Line
+from .._db._socket_abort import AbortableConnection
 from ..errors import Closed, InvalidState, LeaseLost
 from ._call_timeout import Call, CallTimeout
 from ._reconnect import UNREACHABLE
@@ -40,7 +40,7 @@ def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[Cli
 class TransactionState:
     """The progress of the handler's transaction that acks a job."""
 
-    line: Line | None = None
+    abortable: AbortableConnection | None = None
     conn: Any = None
     """The transaction's connection while it is open."""
     committing: bool = False
@@ -72,12 +72,12 @@ def abortable(
     jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout
 ) -> Iterator[Call]:
     """Register the jobs' transaction, so that the worker can abort it if the handler times out."""
-    if any(job._transaction.line is not None for job in jobs):
+    if any(job._transaction.abortable is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
         raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
     with call_timeout.guard(conn) as call:
         for job in jobs:
-            job._transaction.line, job._transaction.conn = call.line, conn
+            job._transaction.abortable, job._transaction.conn = call.abortable, conn
         try:
             # Check after registering, so that a concurrent timeout is either seen here or finds the
             # connection to abort.
@@ -86,7 +86,7 @@ def abortable(
             yield call
         finally:
             for job in jobs:
-                job._transaction.line = job._transaction.conn = None
+                job._transaction.abortable = job._transaction.conn = None
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from typing import Any
 
 import psycopg
 
-from .._db._conninfo import Connection, complete
+from .._db._conninfo import Connection, with_defaults
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
 from ._async_jobs import AsyncBatch, AsyncRunningJob
@@ -101,7 +101,7 @@ class _Worker:
         self._poll_interval = poll_interval
         self._drain_timeout = drain_timeout
         self._listen = listen
-        self._listener_dsn = None if listener_dsn is None else complete(listener_dsn)
+        self._listener_dsn = None if listener_dsn is None else with_defaults(listener_dsn)
         self._schedules = tuple(schedules)
         for one in self._schedules:
             if not isinstance(one, Schedule):
@@ -152,7 +152,7 @@ class _Worker:
             watchdog = Watchdog()
             call_timeout = CallTimeout(watchdog)
             # Use a separate pool, because handlers may hold all of the client's connections.
-            self._own_client = self._client._apart(CONNECTIONS, call_timeout.guard)
+            self._own_client = self._client._for_worker(CONNECTIONS, call_timeout.guard)
             self._dispatcher = Dispatcher(
                 self._own_client,
                 self._consumers,
@@ -249,7 +249,7 @@ class Worker(_Worker):
         """
         with handle_signals(self._on_signal) if signals else nullcontext():
             # Every handler thread may have a job transaction open at the same time.
-            transactions = self._client._twin(self._concurrency)
+            transactions = self._client._for_handlers(self._concurrency)
             dispatcher = self._start(
                 partial(ThreadRunner, self._concurrency, self._consumers),
                 RunningJob,
@@ -311,7 +311,7 @@ class AsyncWorker(_Worker):
         and `until_idle`.
         """
         with handle_signals_in_loop(self._on_signal) if signals else nullcontext():
-            transactions = self._async_client._twin(self._concurrency)
+            transactions = self._async_client._for_handlers(self._concurrency)
             tasks = AsyncRunner(self._concurrency, self._consumers)
             dispatcher = self._start(tasks.start, AsyncRunningJob, AsyncBatch, transactions)
             running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")

@@ -22,7 +22,7 @@ from harness.load.client_ledger import (
     read_state,
 )
 from pgq_sql import Client, Worker
-from support.private_server import FOLLOWER
+from support.private_server import STANDBY_NAME
 from support.servers import install, wait_until
 from support.sql import scalar
 from support.workers import running
@@ -58,7 +58,7 @@ class Cluster(ExitStack):
         self.callback(self._standby.stop, "immediate")
         self._standby.start()
         if synchronous:
-            self.primary.set(f"alter system set synchronous_standby_names = {FOLLOWER}")
+            self.primary.set(f"alter system set synchronous_standby_names = {STANDBY_NAME}")
         self.wait_for_row(
             "select 1 from pg_stat_replication where state = 'streaming' and sync_state = %s",
             "sync" if synchronous else "async",

@@ -66,7 +66,7 @@ class Retrying:
                     self.proxy.cut(reset=rng.random() < 0.5)
                 case "drop":  # the response if the call is carried out, otherwise the request
                     statement = rng.choice(["enqueue", "ack", "COMMIT"])
-                    self.proxy.trap(statement, carried_out=rng.random() < 0.7)
+                    self.proxy.trap(statement, executed=rng.random() < 0.7)
                 case "delay":
                     self.proxy.delays = rng.uniform(0, 0.02), rng.uniform(0, 0.02)
             self.faults += 1

@@ -297,7 +297,7 @@ def mutants() -> Iterator[Mutant]:
                 )
 
 
-def plant(conn: Connection, mutant: Mutant) -> None:
+def install_mutant(conn: Connection, mutant: Mutant) -> None:
     """Replaces the installed function with the mutant."""
     conn.execute("set search_path = pgq_sql, pg_temp")
     conn.execute(mutant.source.encode())

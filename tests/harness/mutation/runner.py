@@ -22,7 +22,7 @@ import psycopg
 import pytest
 
 from harness.mutation.coverage import CALLS
-from harness.mutation.mutations import DECLARED, plant
+from harness.mutation.mutations import DECLARED, install_mutant
 from support.pgtap import FILES, parse
 from support.schema_lint import RULES
 from support.servers import ROOT, psql
@@ -47,7 +47,7 @@ MAX_RACE_FILES = 4
 """The number of race test files to try for one mutant."""
 LOAD_TESTS = (
     "faults/test_stress.py::test_nothing_is_lost_doubled_or_stranded",
-    "faults/test_order.py::test_all_have_their_turn",
+    "faults/test_order.py::test_order_and_limits_hold",
 )
 PROCESSES = 2
 TIMEOUT = 600
@@ -77,7 +77,7 @@ class Profile:
         )
 
 
-class Gauntlet:
+class MutantRunner:
     """Runs the tests against mutants on one server."""
 
     def __init__(self, server: Server, template: str) -> None:
@@ -99,7 +99,7 @@ class Gauntlet:
             *races, *LOAD_TESTS, mutant=mutant.name
         )
 
-    def guilty(self, killers: Iterable[str]) -> str | None:
+    def failing_without_mutant(self, killers: Iterable[str]) -> str | None:
         """Returns the first of these tests that also fails without a mutant."""
         files = [ROOT / killer for killer in killers if killer.endswith(".sql")]
         tests = [killer for killer in killers if ".py" in killer]
@@ -161,12 +161,10 @@ class Gauntlet:
             self.server.database(self.template, prefix="mutant") as name,
             psycopg.connect(self.server.dsn(name, self.server.owner)) as conn,
         ):
-            plant(conn, mutant)
+            assert _catalog_failure(conn) is None, "a catalog check fails without the mutant"
+            install_mutant(conn, mutant)
             conn.execute("reset search_path")
-            broken = [rule.__name__ for rule in RULES if rule(conn)]
-            if not broken and render(conn) != PAGE.read_text():
-                broken.append("test_reference_is_fresh")
-        return broken[0] if broken else None
+            return _catalog_failure(conn)
 
     def _kills(self, known: str, mutant: Mutant) -> bool:
         """Returns whether a recorded test still exists and fails with the mutant."""
@@ -184,7 +182,7 @@ class Gauntlet:
         with database(self.template, prefix="mutant") as name:
             if mutant is not None:
                 with psycopg.connect(self.server.dsn(name, self.server.owner)) as conn:
-                    plant(conn, mutant)
+                    install_mutant(conn, mutant)
             with database(name, prefix="mutant") as shared:
                 for file in files:
                     # Each file rolls back, but some expect the ids of a new database.
@@ -226,3 +224,10 @@ class Gauntlet:
         if failed:
             raise RuntimeError(f"fails without a mutant: {failed}")
         return file.name, seconds, calls
+
+
+def _catalog_failure(conn):
+    for rule in RULES:
+        if rule(conn):
+            return rule.__name__
+    return None if render(conn) == PAGE.read_text() else "test_reference_is_fresh"

@@ -86,7 +86,7 @@ def number(word: str, index: int) -> int:
 # Case generation
 
 
-def drawn(seed: int, count: int) -> list[Case]:
+def random_cases(seed: int, count: int) -> list[Case]:
     """Returns random cases, most of them near a change of UTC offset."""
     rng = random.Random(seed)
     return [_case(rng) for _ in range(count)]
@@ -144,7 +144,7 @@ def offset(instant: datetime, zone: str) -> timedelta:
 # Implementations
 
 
-def ask(conn: Connection, cases: Sequence[Case], batch: int = 5000) -> Iterator[NextRun]:
+def by_database(conn: Connection, cases: Sequence[Case], batch: int = 5000) -> Iterator[NextRun]:
     """Yields the database's next run for each case."""
     for at in range(0, len(cases), batch):
         part = cases[at : at + batch]
@@ -182,7 +182,7 @@ def first(runs: Iterator[datetime]) -> NextRun:
     return next((run.astimezone(UTC) for run in runs), None)
 
 
-def walked(case: Case, until: datetime) -> NextRun:
+def by_minute_search(case: Case, until: datetime) -> NextRun:
     """Returns the first minute that matches or that ends a skipped period containing a match."""
     minutes, hours, days, months, weekdays = map(case.matches, range(5))
     words = case.cron.split()
@@ -309,7 +309,7 @@ class Comparison:
 def compare(conn: Connection, cases: Sequence[Case]) -> Comparison:
     """Compares the database with both libraries on every case."""
     comparison = Comparison()
-    for case, ours in zip(cases, ask(conn, cases), strict=True):
+    for case, ours in zip(cases, by_database(conn, cases), strict=True):
         for name, (runs, rules) in OTHERS.items():
             theirs = first(runs(case))
             if theirs == ours:
@@ -317,7 +317,7 @@ def compare(conn: Connection, cases: Sequence[Case]) -> Comparison:
                 continue
             rule = next((rule for rule in rules if rule.corrected(case) == ours), None)
             soon = ours is not None and ours - case.after < timedelta(days=2)
-            if rule is None or (soon and ours and walked(case, ours) != ours):
+            if rule is None or (soon and ours and by_minute_search(case, ours) != ours):
                 comparison.faults.append(
                     f"{case}: next_runs returned {ours}, {name} returned {theirs}"
                 )

@@ -89,7 +89,7 @@ class Ledger:
         return ", ".join(f"{name} {count}" for name, count in counts.items())
 
 
-class Almanac:
+class ScheduleSimulation:
     """Simulates schedules from a start time. Installs the test clock in the database."""
 
     def __init__(self, dsn: str, schedules: Mapping[str, Plan], begin: datetime, seed: int) -> None:

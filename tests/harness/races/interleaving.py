@@ -90,7 +90,7 @@ class Stage:
         self._shared = {}
         self.conn = self.session()
         self.conn.execute(RESET)
-        self.say(*steps)
+        self.select(*steps)
         return self
 
     def close(self):
@@ -110,7 +110,7 @@ class Stage:
             conn.execute("set test.ahead = '2 hours'")
         return conn
 
-    def say(self, *steps):
+    def select(self, *steps):
         """Runs and commits each step in a separate, shared session. Returns the last result."""
         result = None
         for step in steps:
@@ -119,7 +119,7 @@ class Stage:
 
     def race(self, race):
         """Runs a `Race` and checks all of its expectations."""
-        self.say(*race.given)
+        self.select(*race.given)
         result = interleave(
             self.conn,
             (self.session(race.first), race.first),
@@ -128,12 +128,12 @@ class Stage:
             waits=race.waits,
         )
         assert result == race.expected
-        assert {step: self.say(step) for step in race.then} == dict(race.then)
+        assert {step: self.select(step) for step in race.then} == dict(race.then)
         steps = (race.first, race.second, *race.given, *race.then)
         is_late = any(isinstance(step, Late) for step in steps)
-        assert self.places(late=is_late) == list(race.final_jobs)
+        assert self.job_states(late=is_late) == list(race.final_jobs)
 
-    def places(self, *, late=False):
+    def job_states(self, *, late=False):
         """Returns (id, state, attempt, token) from all_jobs, which must show every stored row."""
         conn = self._shared_session(Late() if late else "")
         stored = conn.execute(

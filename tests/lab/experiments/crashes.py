@@ -25,7 +25,7 @@ def run(options):
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
         scenario = Crashes(private, dsn, options.seed)
         scenario.run(options.times)
-        corruptions = private.node.damages(dbname_of(dsn))
+        corruptions = private.node.amcheck(dbname_of(dsn))
         ledger = scenario.ledger
         figures = {
             "crashes": options.times,

@@ -6,7 +6,7 @@ rule must explain every difference from the two libraries.
 
 import psycopg
 
-from harness.oracles.cron import OTHERS, compare, drawn
+from harness.oracles.cron import OTHERS, compare, random_cases
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
@@ -20,7 +20,7 @@ def add_options(add):
 def run(options):
     with open_server(options.pg) as server, installed_database(server) as dsn:
         with psycopg.connect(dsn, autocommit=True) as conn:
-            result = compare(conn, drawn(options.seed, options.cases))
+            result = compare(conn, random_cases(options.seed, options.cases))
         figures = {"cases": options.cases}
         for library, (_, rules) in OTHERS.items():
             figures[f"{library} agrees"] = result.same[library]

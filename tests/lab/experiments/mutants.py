@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.mutation.equivalent import EQUIVALENT
 from harness.mutation.mutations import KINDS, about, mutants
-from harness.mutation.runner import PROCESSES, Gauntlet
+from harness.mutation.runner import PROCESSES, MutantRunner
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support import pgtap
@@ -36,9 +36,9 @@ def run(options):
     with open_server(options.pg) as server, installed_database(server) as dsn:
         with server.admin(dbname_of(dsn)) as admin:
             pgtap.load(admin)
-        runner = Gauntlet(server, dbname_of(dsn))
+        runner = MutantRunner(server, dbname_of(dsn))
         killers = find_killers(runner, tested, save=options.save)
-        broken_test = runner.guilty(set(killers.values()))
+        broken_test = runner.failing_without_mutant(set(killers.values()))
         description = describe(server)
     survivors = [f"{mutant.name}: {mutant.line}" for mutant in tested if mutant not in killers]
     detected = Counter(mutant.kind for mutant in killers)

@@ -6,7 +6,7 @@ state are excluded.
 
 from lab.environment import PytestRun
 from lab.records import Outcome
-from support.pgbouncer import PROGRAM, SESSIONS_OWN
+from support.pgbouncer import NEED_SESSION_STATE, PROGRAM
 from support.servers import ROOT
 
 
@@ -15,7 +15,7 @@ def run(options):
         raise SystemExit("pgbouncer is not installed")
     arguments = ["-p", "support.pgbouncer", "tests/python/schema/test_pgtap.py"]
     arguments += sorted(ROOT.glob("tests/python/client/test_*client*.py"))
-    arguments += [f"--deselect=tests/python/{name}" for name in SESSIONS_OWN]
+    arguments += [f"--deselect=tests/python/{name}" for name in NEED_SESSION_STATE]
     arguments += [f"--pg={options.pg}"] if options.pg else []
     tests = PytestRun(*arguments, PGQ_POOL_SIZE="2")
     figures = {"tests": tests.passed + tests.failed, "SQL assertions": tests.assertions}

@@ -6,7 +6,7 @@ create exactly one job, and no other tick may create one.
 
 from datetime import UTC, datetime
 
-from harness.oracles.schedule_simulation import Almanac, plans
+from harness.oracles.schedule_simulation import ScheduleSimulation, plans
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 
@@ -20,7 +20,7 @@ def add_options(add):
 def run(options):
     schedules, start = plans(options.schedules), datetime(options.year, 1, 1, tzinfo=UTC)
     with open_server(options.pg) as server, installed_database(server) as dsn:
-        ledger = Almanac(dsn, schedules, start, options.seed).play(options.days)
+        ledger = ScheduleSimulation(dsn, schedules, start, options.seed).play(options.days)
         figures = {"schedules": len(schedules), "days": options.days, "events": str(ledger)}
         violations = {f"ticks {name}": len(ticks) for name, ticks in ledger.faults.items()}
         details = [f"{name}: {ticks[:10]}" for name, ticks in ledger.faults.items()]

@@ -82,7 +82,7 @@ def test_clocks(monkeypatch, database, client):
 
 
 def test_notifications_that_do_not_arrive(monkeypatch, database, client):
-    monkeypatch.setattr(_doctor, "HEARS_WITHIN", 0.1)
+    monkeypatch.setattr(_doctor, "PROBE_TIMEOUT", 0.1)
     monkeypatch.setattr(_doctor, "view_rows", lambda *_: [])
     (found,) = _doctor._check_notifications(client)
     assert (found.severity, found.finding) == ("warning", "no notifications")
@@ -95,7 +95,7 @@ def test_notifications_that_do_not_arrive(monkeypatch, database, client):
     ("mode", "timeout", "expected"), [("session", 60, []), ("transaction", 1, ["no notifications"])]
 )
 def test_through_a_pooler(mode, timeout, expected, monkeypatch, server, database):
-    monkeypatch.setattr(_doctor, "HEARS_WITHIN", timeout)
+    monkeypatch.setattr(_doctor, "PROBE_TIMEOUT", timeout)
     with Pgbouncer(server, mode, size=2) as pooler:
         dsn = pooler.dsn(dbname_of(database))
         found = doctor(dsn)

@@ -20,7 +20,7 @@ from support.cli import UNREACHABLE, pgq, pgq_json
 from support.install_methods import NEWEST
 from support.servers import wait_until
 from support.terminal import on_a_terminal, read_until
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 ESCAPE = "\x1b[31m"
 
@@ -91,7 +91,7 @@ def test_stats(database, client):
     assert idle["queue"] == "idle"
     columns = ("ready", "scheduled", "running", "dead", "dead_last_minute", "exact")
     assert [mails[name] for name in columns] == [1, 1, 1, 1, 1, True]
-    assert 0 < mails["oldest_ready"] < PATIENCE
+    assert 0 < mails["oldest_ready"] < WAIT_TIMEOUT
     assert pgq_json(database, "stats", "mails", "idle")[1] == idle
     assert table(database, "stats", "mails")[1][:5] == ["mails", "1", "1", "0", "0"]
     missing = pgq(database, "stats", "mails", "nope", fails=True)
@@ -280,7 +280,7 @@ def test_top_refreshes_until_interrupted(database, client):
         process.send_signal(signal.SIGINT)
         # This sequence leaves the alternate screen.
         assert b"Traceback" not in read_until(terminal, b"\x1b[?1049l")
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(WAIT_TIMEOUT) == 0
 
 
 def test_top_survives_a_connection_failure(monkeypatch):
@@ -345,9 +345,9 @@ def test_interrupted(database, client, conn, connect):
         return bool(conn.execute(query, [first.info.backend_pid]).fetchall())
 
     with on_a_terminal(database, "pause", "mails") as (process, _):
-        wait_until(is_blocked, PATIENCE)
+        wait_until(is_blocked, WAIT_TIMEOUT)
         process.send_signal(signal.SIGINT)
-        assert process.wait(PATIENCE) == 130
+        assert process.wait(WAIT_TIMEOUT) == 130
 
 
 def test_sessions_are_closed(database, server):

@@ -10,7 +10,7 @@ from pgq_sql import Client, InvalidState
 from pgq_sql.cli import _dead
 from support.cli import assert_usage_error, pgq, pgq_json
 from support.terminal import on_a_terminal, read_until
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 
 @pytest.fixture
@@ -150,7 +150,7 @@ def test_discard_asks_for_confirmation(reply, code, left, database, client):
     with on_a_terminal(database, "discard", "--queue", "mails") as (process, terminal):
         assert b"all dead jobs of mails" in read_until(terminal, b"[y/N]")
         os.write(terminal, reply)
-        assert process.wait(PATIENCE) == code
+        assert process.wait(WAIT_TIMEOUT) == code
     assert len(client.list_jobs()) == left
 
 
@@ -267,7 +267,7 @@ def test_purge_asks_for_confirmation(reply, code, left, database, client):
     with on_a_terminal(database, "purge", "mails") as (process, terminal):
         assert b"all live jobs of mails" in read_until(terminal, b"[y/N]")
         os.write(terminal, reply)
-        assert process.wait(PATIENCE) == code
+        assert process.wait(WAIT_TIMEOUT) == code
     assert len(client.list_jobs()) == left
 
 
@@ -300,12 +300,12 @@ def test_progress_bar_on_a_terminal_except_with_json(database, client):
     dead_jobs(client, *range(5))
     with on_a_terminal(database, "redrive", "--queue", "mails") as (process, terminal):
         output = read_until(terminal, b"redriven\r\n")
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(WAIT_TIMEOUT) == 0
     assert b"5/5" in output
     dead_jobs(client, *range(5))
     with on_a_terminal(database, "redrive", "--queue", "mails", "--json") as (process, terminal):
         output = read_until(terminal, b"]\r\n")
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(WAIT_TIMEOUT) == 0
     assert json.loads(output)[4]["ordinal"] == 5
 
 

@@ -16,7 +16,7 @@ from pgq_sql import Client, Report
 from support.cli import UNREACHABLE
 from support.install_methods import pgq
 from support.servers import wait_until
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 HANDLERS = """\
 import asyncio, functools, time
@@ -104,7 +104,7 @@ def started(dsn, folder, *arguments):
 
 def wait_for_handlers(folder, count=1):
     """Wait until `count` handlers have started."""
-    wait_until(lambda: len(list(folder.glob("begun-*"))) == count, PATIENCE, message="a run")
+    wait_until(lambda: len(list(folder.glob("begun-*"))) == count, WAIT_TIMEOUT, message="a run")
 
 
 def test_until_idle(database, client, folder):
@@ -140,7 +140,7 @@ def test_signal_lets_running_handlers_finish(number, database, client, folder):
         client.enqueue("mails")
         process.send_signal(number)
         (folder / "go").touch()
-        out, _ = process.communicate(timeout=PATIENCE)
+        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert process.returncode == 0
     assert out.startswith("claimed 1, acked 1,")
     assert [job.state for job in client.list_jobs()] == ["ready"]
@@ -151,7 +151,7 @@ def test_drain_timeout_releases_jobs(database, client, folder):
     with started(database, folder, "jobs:HANDLERS", "--drain-timeout", "0s", "--json") as process:
         wait_for_handlers(folder)
         process.terminate()
-        out, _ = process.communicate(timeout=PATIENCE)
+        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert process.returncode == 0
     assert json.loads(out) == asdict(Report(claimed=1, released=1))
     assert [(job.state, job.attempt) for job in client.list_jobs()] == [("ready", 0)]
@@ -163,7 +163,7 @@ def test_second_signal_stops_immediately(database, client, folder):
         wait_for_handlers(folder)
         process.terminate()
         process.send_signal(signal.SIGINT)
-        out, _ = process.communicate(timeout=PATIENCE)
+        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert process.returncode == 0
     assert out.strip().endswith("left 1")
 
@@ -173,9 +173,9 @@ def test_concurrency(database, client, folder):
     with started(database, folder, "jobs:HANDLERS", "-c", "3", "--prefetch", "0") as process:
         wait_for_handlers(folder, 3)
         (folder / "go").touch()
-        wait_until(lambda: not client.list_jobs(), PATIENCE)
+        wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
         process.terminate()
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(WAIT_TIMEOUT) == 0
 
 
 @pytest.mark.parametrize(
@@ -193,7 +193,7 @@ def test_signal_lets_running_coroutines_finish(database, client, folder):
         wait_for_handlers(folder, 5)
         process.send_signal(signal.SIGINT)
         (folder / "go").touch()
-        out, error = process.communicate(timeout=PATIENCE)
+        out, error = process.communicate(timeout=WAIT_TIMEOUT)
     assert process.returncode == 0, error
     assert out.startswith("claimed 5, acked 5,")
     assert "Traceback" not in error
@@ -208,7 +208,7 @@ def test_waits_for_an_unreachable_database(name, folder):
         assert process.stderr is not None
         assert any("database unavailable, retrying" in line for line in process.stderr)
         process.terminate()
-        out, _ = process.communicate(timeout=PATIENCE)
+        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert process.returncode == 0
     assert out.startswith("claimed 0")
 
@@ -236,9 +236,9 @@ def test_waits_for_a_missing_queue(name, database, client, folder):
         assert any("no such queue" in line for line in process.stderr)
         client.create_queue("mails")
         client.enqueue("mails")
-        wait_until(lambda: not client.list_jobs(), PATIENCE)
+        wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
         process.terminate()
-        out, _ = process.communicate(timeout=PATIENCE)
+        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert (process.returncode, out.partition(",")[0]) == (0, "claimed 1")
 
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from harness.oracles.schedule_simulation import Almanac, plans
+from harness.oracles.schedule_simulation import ScheduleSimulation, plans
 from pgq_sql import (
     AsyncClient,
     AsyncWorker,
@@ -14,7 +14,7 @@ from pgq_sql import (
     Schedule,
     Worker,
 )
-from support.workers import PATIENCE, Record, running
+from support.workers import WAIT_TIMEOUT, Record, running
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
 OFTEN = Schedule("often", "q", every=SECOND, payload={"a": [1]}, headers={"trace": 7})
@@ -114,7 +114,7 @@ class TestWorkers:
                     worker.stop()
 
                 worker = AsyncWorker(client, {"q": handle}, schedules=[OFTEN])
-                await asyncio.wait_for(worker.run(), PATIENCE)
+                await asyncio.wait_for(worker.run(), WAIT_TIMEOUT)
 
         asyncio.run(main())
         assert seen[0]["schedule"] == "often"
@@ -123,7 +123,7 @@ class TestWorkers:
 def test_days_with_restarts_and_a_clock_that_jumps(database):
     """The simulated days include the start of DST in Berlin and its end on Lord Howe Island."""
     begin = datetime(2027, 3, 27, tzinfo=UTC)
-    ledger = Almanac(database, plans(12), begin, seed=4).play(days=10)
+    ledger = ScheduleSimulation(database, plans(12), begin, seed=4).play(days=10)
     assert ledger.faults == {"missing": [], "unexpected": [], "doubled": []}
     assert len(ledger.expected) > 1000
     assert ledger.events["steps back"] > 0

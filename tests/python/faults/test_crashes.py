@@ -94,7 +94,7 @@ def test_crashes_under_load(private, private_database):
     assert not any(run.violations.values()), run.violations
     assert run.crashes == dict.fromkeys(KINDS, 1)
     assert len(run.ledger.acked) >= 150
-    assert private.node.damages(dbname_of(private_database)) == []
+    assert private.node.amcheck(dbname_of(private_database)) == []
 
 
 @pytest.mark.slow
@@ -115,4 +115,4 @@ def test_amcheck_detects_a_corrupt_index(private):
             admin.execute("create table t as select generate_series(1, 9) n")
             admin.execute("create index on t (sort_key(n))")
             admin.execute(f"{define} return -$1")
-        assert private.node.damages(name)
+        assert private.node.amcheck(name)

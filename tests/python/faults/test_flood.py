@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from harness.notification_flood import PER_SECOND, flood, flood_idle_worker
-from support.proxied_worker import PATIENCE, Work, at_work, both
+from support.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
 from support.servers import wait_until
 from support.workers import listening
 
@@ -27,9 +27,12 @@ def test_a_flood_adds_at_most_one_poll_per_interval(client, conn, database, as_r
 def test_a_flood_on_another_channel_causes_no_polls(client, conn, database, proxy, kind):
     work = Work()
     options = {"poll_interval": timedelta(seconds=1000.0), "listener_dsn": database}
-    with at_work(kind, proxy.dsn, work, **options) as worker, psycopg.connect(database) as other:
-        wait_until(lambda: listening(conn), PATIENCE)
-        wait_until(lambda: proxy.count(".claim(") >= 8, PATIENCE)
+    with (
+        running_worker(kind, proxy.dsn, work, **options) as worker,
+        psycopg.connect(database) as other,
+    ):
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
+        wait_until(lambda: proxy.count(".claim(") >= 8, WAIT_TIMEOUT)
         before = proxy.count(".claim(")
         other.autocommit = True
         flood(other, "another", 1.0)

@@ -238,7 +238,7 @@ def test_every_job_is_accounted_for(stage, pool):
 
     run_callers(pool, actors, seconds=5)
 
-    stage.say(*(f"resume_queue('{name}')" for name in QUEUES), "sweep()")
+    stage.select(*(f"resume_queue('{name}')" for name in QUEUES), "sweep()")
     numbers = [
         number
         for (number,) in stage.conn.execute(
@@ -257,12 +257,12 @@ def test_every_job_is_accounted_for(stage, pool):
 
 
 def assert_ready_jobs_are_claimable(stage):
-    stage.say("set_config('test.ahead', '1 hour', false)")
+    stage.select("set_config('test.ahead', '1 hour', false)")
     ready = "count(*) from jobs where state = 'ready'"
 
     def drained():
         for name in QUEUES:
-            stage.say(f"count(*) from pop('{name}', 10000)")
-        return stage.say(ready) == 0
+            stage.select(f"count(*) from pop('{name}', 10000)")
+        return stage.select(ready) == 0
 
     wait_until(drained, message="every ready job claimed")

@@ -115,14 +115,16 @@ def test_every_tree_finishes(stage, pool):
 
     # Advance the clock past every lease. Then complete the ready jobs, and resume the suspended
     # ones whenever none is ready.
-    stage.say("set_config('test.ahead', '1 hour', false)")
+    stage.select("set_config('test.ahead', '1 hour', false)")
     stranded = 0
-    while stage.say("count(*) from jobs"):
-        found = stage.say("count from sweep() where task = 'stranded'")
+    while stage.select("count(*) from jobs"):
+        found = stage.select("count from sweep() where task = 'stranded'")
         stranded += found
-        if stage.say("count(*) from pop('q', 100)") or stage.say("count(*) from pop('r', 100)"):
+        if stage.select("count(*) from pop('q', 100)") or stage.select(
+            "count(*) from pop('r', 100)"
+        ):
             continue
-        if not stage.say("count(resume(job_id)) from jobs where state = 'suspended'"):
+        if not stage.select("count(resume(job_id)) from jobs where state = 'suspended'"):
             break
     unfinished = stage.conn.execute(
         "select job_id, state, waits_for, parent_id, group_key from jobs order by 1 limit 20"
@@ -130,5 +132,5 @@ def test_every_tree_finishes(stage, pool):
     assert unfinished == []
     # A job is stranded only if other sessions skipped it for a transaction that rolled back.
     assert stranded < 5
-    stage.say("discard_dead(queue => 'q')", "discard_dead(queue => 'r')", "sweep()", "sweep()")
-    assert stage.say("count(*) from link") == 0
+    stage.select("discard_dead(queue => 'q')", "discard_dead(queue => 'r')", "sweep()", "sweep()")
+    assert stage.select("count(*) from link") == 0

@@ -5,8 +5,8 @@ from collections import Counter
 import pytest
 
 from harness.mutation.equivalent import EQUIVALENT
-from harness.mutation.mutations import DECLARED, KINDS, mutants, plant
-from harness.mutation.runner import Gauntlet
+from harness.mutation.mutations import DECLARED, KINDS, install_mutant, mutants
+from harness.mutation.runner import MutantRunner
 
 MIN_MUTANTS = {"revoke": 2}
 """The default is 10. Fewer mutants suggest that a pattern no longer matches the sources."""
@@ -44,7 +44,7 @@ def test_every_mutant_can_be_installed(conn):
     """A mutant that fails to install would wrongly count as detected."""
     with conn.transaction():
         for mutant in mutants():
-            plant(conn, mutant)
+            install_mutant(conn, mutant)
 
 
 def test_equivalent_mutants_match_their_source_lines():
@@ -55,11 +55,11 @@ def test_equivalent_mutants_match_their_source_lines():
 @pytest.mark.slow
 @pytest.mark.parametrize("name", KILLERS)
 def test_a_mutant_is_detected(server, template, name):
-    assert Gauntlet(server, template).pytest(KILLERS[name], mutant=name) == KILLERS[name]
+    assert MutantRunner(server, template).pytest(KILLERS[name], mutant=name) == KILLERS[name]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", DECLARED)
 def test_a_catalog_check_detects_the_mutant(server, template, kind):
     mutant = next(mutant for mutant in mutants() if mutant.kind == kind)
-    assert Gauntlet(server, template).killer(mutant) is not None
+    assert MutantRunner(server, template).killer(mutant) is not None

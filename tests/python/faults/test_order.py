@@ -21,7 +21,7 @@ DETECTION_PLAN = Plan(1, duration=1.2, killers=0, visibility_timeout=0.7)
 
 
 @pytest.mark.parametrize("plan", PLANS.values(), ids=PLANS)
-def test_all_have_their_turn(database, plan):
+def test_order_and_limits_hold(database, plan):
     order = Order(database, plan)
 
     violations = order.run()

@@ -14,7 +14,7 @@ from harness.privilege_checks import (
     protected_state,
     run_sqlsmith,
 )
-from support.restore import goes_on, live, login
+from support.restore import assert_queues_work, login, populate
 from support.sql import scalar
 
 
@@ -96,8 +96,8 @@ def test_settings_of_a_session_change_nothing(conn, role):
     for name, value in SETTINGS.items():
         conn.execute("select set_config(%s, %s, false)", [name, value])
     options = " ".join(f"-c {name}={value.replace(' ', '')}" for name, value in SETTINGS.items())
-    before = live(conn, login(worker)[0])
-    goes_on(conn, make_conninfo(worker, options=options), before)
+    before = populate(conn, login(worker)[0])
+    assert_queues_work(conn, make_conninfo(worker, options=options), before)
     assert scalar(conn, "select outcome from enqueue('q', headers => '{}')") == "inserted"
     with pytest.raises(psycopg.errors.InvalidParameterValue):
         conn.execute("select publish('a b')")

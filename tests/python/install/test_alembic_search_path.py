@@ -14,7 +14,7 @@ from psycopg import sql
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support.install_methods import NEWEST, ODD, alembic, application, psql, revision, run
+from support.install_methods import NEWEST, ODD_SCHEMA, alembic, application, psql, revision, run
 
 ENV = """\
 from alembic import context
@@ -82,17 +82,17 @@ class TestConfigure:
         assert versions(database) == ("base", NEWEST)
 
     def test_finds_every_queue_schema(self, project, database):
-        _install.migrate(database, schema=ODD, to="0001")
-        config = project(database, f"{sql.Identifier(ODD).as_string()}, pgq_sql, public")
+        _install.migrate(database, schema=ODD_SCHEMA, to="0001")
+        config = project(database, f"{sql.Identifier(ODD_SCHEMA).as_string()}, pgq_sql, public")
         command.upgrade(config, "head")
         command.check(config)
-        assert versions(database, ODD) == ("0002", "0001")
-        with Client(database, schema=ODD) as client:
+        assert versions(database, ODD_SCHEMA) == ("0002", "0001")
+        with Client(database, schema=ODD_SCHEMA) as client:
             client.create_queue("q", keep_done=timedelta(days=1))
             client.enqueue("q")
             (job,) = client.claim("q", "w")
             client.ack(job.job_id, job.token)
-        _install.migrate(database, schema=ODD)  # keeps the history table that holds the job
+        _install.migrate(database, schema=ODD_SCHEMA)  # keeps the history table that holds the job
         command.check(config)
 
     @either_order

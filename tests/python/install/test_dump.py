@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, LiteralString
 import psycopg
 import pytest
 
+from pgq_sql._db._launcher import installations
 from support.catalog import read
 from support.fixtures import CHOICE
-from support.restore import copy, goes_on, live, login, move, programs, same_rows
-from support.servers import Choice, embedded_bindir
+from support.restore import assert_queues_work, copy, login, move, populate, programs, same_rows
+from support.servers import Choice
 from support.sql import scalar
 
 if TYPE_CHECKING:
@@ -40,21 +41,21 @@ def test_a_restored_queue_works(
     bindir: Path,
 ) -> None:
     user, password = login(role())
-    before = live(conn, user)
+    before = populate(conn, user)
     with server.database() as name:
         target = server.dsn(name, server.owner)
         copy(database, target, form, bindir, bindir)
         with psycopg.connect(target, autocommit=True) as restored:
             assert schema(restored) == schema(conn)
             same_rows(restored, conn)
-            goes_on(restored, server.dsn(name, user, password), before)
+            assert_queues_work(restored, server.dsn(name, user, password), before)
 
 
 def test_grant_access_restores_omitted_privileges(
     server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
 ) -> None:
     user, _ = login(role())
-    live(conn, user)
+    populate(conn, user)
     with server.database() as name:
         target = server.dsn(name, server.owner)
         copy(database, target, "custom", bindir, bindir, "--no-privileges")
@@ -65,9 +66,10 @@ def test_grant_access_restores_omitted_privileges(
 
 
 def test_restore_into_a_newer_server(server: Server, bindir: Path) -> None:
-    newest = embedded_bindir()
-    if newest is None or server.version >= 180000:
+    found = max(installations(), key=lambda each: each.major, default=None)
+    if found is None or found.major <= server.version // 10000:
         pytest.skip("no newer server to restore into")
+    newest = found.bindir
     newer = Choice(bindir=newest).start()
     try:
         move(server, bindir, newer, newest)
@@ -81,8 +83,8 @@ def test_queues_work_with_a_publication_of_all_tables(
     """Tools that copy a live database create such a publication."""
     admin.execute("set client_min_messages = error; create publication all_of_it for all tables")
     worker = role()
-    before = live(conn, login(worker)[0])
-    goes_on(conn, worker, before)
+    before = populate(conn, login(worker)[0])
+    assert_queues_work(conn, worker, before)
     assert scalar(conn, "select count(drop_queue(queue, force => true)) from queues") == 6
 
 
@@ -101,10 +103,10 @@ def test_the_checks_detect_lost_data(
     conn: Connection, role: Callable[[], str], fault: LiteralString
 ) -> None:
     worker = role()
-    before = live(conn, login(worker)[0])
+    before = populate(conn, login(worker)[0])
     conn.execute(fault)
     with pytest.raises((AssertionError, psycopg.errors.UniqueViolation)):
-        goes_on(conn, worker, before)
+        assert_queues_work(conn, worker, before)
 
 
 def schema(conn: Connection) -> Catalog:

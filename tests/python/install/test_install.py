@@ -10,12 +10,23 @@ import psycopg
 import pytest
 
 from support import catalog
-from support.install_methods import NEWEST, ODD, WAYS, Way, alembic, application, pgq, psql
+from support.install_methods import (
+    INSTALL_METHODS,
+    NEWEST,
+    ODD_SCHEMA,
+    InstallMethod,
+    alembic,
+    application,
+    pgq,
+    psql,
+)
 from support.servers import Server
 
 Connection = psycopg.Connection[Any]
 
-every_way = pytest.mark.parametrize("way", WAYS.values(), ids=WAYS.keys())
+every_method = pytest.mark.parametrize(
+    "method", INSTALL_METHODS.values(), ids=INSTALL_METHODS.keys()
+)
 
 
 @pytest.fixture
@@ -25,14 +36,14 @@ def empty(empty_database: str) -> Iterator[Connection]:
         yield conn
 
 
-@every_way
+@every_method
 def test_install_and_remove_under_any_schema_name(
-    way: Way, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
+    method: InstallMethod, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
 ) -> None:
-    way.up(empty_database, ODD, tmp_path)
-    assert catalog.read(empty, ODD) == catalog.read(conn)
+    method.up(empty_database, ODD_SCHEMA, tmp_path)
+    assert catalog.read(empty, ODD_SCHEMA) == catalog.read(conn)
     assert catalog.read(empty) == {}
-    way.down(empty_database, ODD, tmp_path)
+    method.down(empty_database, ODD_SCHEMA, tmp_path)
     empty.execute("drop table if exists public.alembic_version")
     assert catalog.leftovers(empty) == {}
 
@@ -71,8 +82,8 @@ def test_the_version_table_matches_schema_version(conn: Connection) -> None:
 
 
 def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
-    pgq(empty_database, "migrate", "--schema", ODD)
-    quoted = '"' + ODD.replace('"', '""') + '"'
+    pgq(empty_database, "migrate", "--schema", ODD_SCHEMA)
+    quoted = '"' + ODD_SCHEMA.replace('"', '""') + '"'
     calls = f"""
         select {quoted}.create_queue('mail');
         select outcome from {quoted}.enqueue('mail', '{{"to": "a"}}');

@@ -22,7 +22,7 @@ from sqlalchemy.exc import DBAPIError, SAWarning
 import pgq_sql.alembic
 from pgq_sql._schema._install import UnknownRelease
 from support import catalog
-from support.install_methods import NEWEST, ODD, alembic, application, pgq, psql, revision
+from support.install_methods import NEWEST, ODD_SCHEMA, alembic, application, pgq, psql, revision
 from support.servers import ROOT
 
 Connection = psycopg.Connection[Any]
@@ -147,12 +147,12 @@ def test_an_offline_script_rejects_another_release(database: str, conn: Connecti
 def test_offline_in_one_application_transaction(empty_database: str, engine: sa.Engine) -> None:
     op, buffer = offline()
     op.execute("create table before_it (id int)")
-    upgrade(op, to=NEWEST, schema=ODD)
+    upgrade(op, to=NEWEST, schema=ODD_SCHEMA)
     op.execute("create table after_it (id int)")
     psql(empty_database, text=f"begin; {buffer.getvalue()} commit;")
     with engine.connect() as connection:
         assert sorted(sa.inspect(connection).get_table_names("public")) == ["after_it", "before_it"]
-    assert read(engine, ODD)["version_table"] == [NEWEST]
+    assert read(engine, ODD_SCHEMA)["version_table"] == [NEWEST]
 
 
 def test_autogenerate_leaves_the_queue_alone(empty_database: str, engine: sa.Engine) -> None:

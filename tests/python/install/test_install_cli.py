@@ -14,7 +14,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._schema import _install
 from support.fixtures import dbname_of
-from support.install_methods import NEWEST, ODD, pgq, run
+from support.install_methods import NEWEST, ODD_SCHEMA, pgq, run
 from support.servers import Server
 
 
@@ -45,7 +45,7 @@ def test_migrate_reports_the_change(empty_database: str) -> None:
 def test_check_changes_nothing(empty_database: str) -> None:
     behind = pgq(empty_database, "migrate", "--check", fails=True)
     assert (behind.code, behind.out) == (1, 'schema "pgq_sql" is at base\n')
-    assert behind.err == f"pgq: {NEWEST} is wanted. Run: pgq migrate\n"
+    assert behind.err == f"pgq: the schema is not at {NEWEST}. Run: pgq migrate\n"
     with psycopg.connect(empty_database) as conn:
         assert _install.installed(conn) == "base"
     pgq(empty_database, "migrate")
@@ -133,7 +133,9 @@ def test_schema_names(empty_database: str) -> None:
     assert result.err == "pgq: the schema name is empty or contains NUL. Choose another.\n"
     result = pgq(empty_database, "migrate", "--schema", "x" * 64, fails=True)
     assert "longer than 63 bytes. Choose a shorter one." in result.err
-    assert pgq(empty_database, "migrate", "--schema", ODD).out.startswith(f'schema "{ODD}" went')
+    assert pgq(empty_database, "migrate", "--schema", ODD_SCHEMA).out.startswith(
+        f'schema "{ODD_SCHEMA}" went'
+    )
 
 
 def test_sources_of_the_connection_string(empty_database: str, closed_port: str) -> None:

@@ -12,7 +12,7 @@ from psycopg import sql
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
-from support.restore import goes_on, live, same_rows
+from support.restore import assert_queues_work, populate, same_rows
 from support.servers import wait_until
 from support.sql import scalar
 
@@ -75,7 +75,7 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         server.admin(new) as here,
     ):
         _install.migrate(server.dsn(old, server.owner), to=release)
-        before = live(conn, worker)
+        before = populate(conn, worker)
         copy_schema(bindir, server.dsn(old), server.dsn(new))
         subscribe(there, here, server.dsn(old), via_root)
         try:
@@ -98,7 +98,7 @@ def test_a_replica_follows_and_takes_over(publisher, release, via_root):
         _install.migrate(server.dsn(new, server.owner))
         for (statement,) in conn.execute(SEQUENCES).fetchall():
             moved.execute(statement)
-        goes_on(moved, server.dsn(new, worker, password), before)
+        assert_queues_work(moved, server.dsn(new, worker, password), before)
 
 
 def copy_schema(bindir: Path, source: str, target: str) -> None:

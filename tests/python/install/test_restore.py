@@ -6,7 +6,7 @@ import pytest
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
 from support.install_methods import NEWEST, alembic, pgq, psql, run
-from support.restore import goes_on, live, login, programs, same_rows
+from support.restore import assert_queues_work, login, populate, programs, same_rows
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 TRUNCATE_ALL = """
@@ -47,25 +47,25 @@ def findings(conn):
 )
 def test_restore_over_the_same_database(options, database, conn, connect, role, dump):
     worker = role()
-    before = live(conn, login(worker)[0])
+    before = populate(conn, login(worker)[0])
     dump(database, *options)(database, "--clean", "--if-exists", "-1")
     assert _install.migrate(database).repaired == ("-x" in options)
-    goes_on(connect(), worker, before)
+    assert_queues_work(connect(), worker, before)
 
 
 def test_restore_over_an_upgraded_database(server, target, empty_database, role, dump):
     _install.migrate(empty_database, to="0001")
     user, password = login(role())
-    before = live(target, user)
+    before = populate(target, user)
     _install.migrate(empty_database)
     dump(empty_database)(empty_database, "--clean", "--if-exists", "-1")
-    goes_on(target, server.dsn(dbname_of(empty_database), user, password), before)
+    assert_queues_work(target, server.dsn(dbname_of(empty_database), user, password), before)
 
 
 @pytest.mark.parametrize("schema_from", ["dump", "migrate"])
 def test_data_only(schema_from, server, target, empty_database, database, conn, role, dump):
     user, password = login(role())
-    before = live(conn, user)
+    before = populate(conn, user)
     conn.execute("select enqueue('paused', depends_on => array[1])")
     if schema_from == "dump":
         dump(database, "--schema-only")(empty_database)
@@ -77,12 +77,12 @@ def test_data_only(schema_from, server, target, empty_database, database, conn, 
         )
     _install.migrate(empty_database)
     same_rows(target, conn)
-    goes_on(target, server.dsn(dbname_of(empty_database), user, password), before)
+    assert_queues_work(target, server.dsn(dbname_of(empty_database), user, password), before)
 
 
 def test_restore_where_the_roles_do_not_exist(server, target, empty_database, database, conn, dump):
     user, _ = server.create_role()
-    live(conn, user)
+    populate(conn, user)
     restore = dump(database, "-O", "-x")
     server.drop_role(user, dbname_of(database))
     restore(empty_database, "--jobs=2")

@@ -10,7 +10,7 @@ import psycopg
 import pytest
 
 from support import catalog
-from support.install_methods import NEWEST, WAYS
+from support.install_methods import INSTALL_METHODS, NEWEST
 from support.servers import Server, install, wait_until
 from support.upgrade import PREVIOUS, Connection, column, installed, migrate, value
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
 
 # Install methods that share their migration command are tested once.
-METHODS = {way.migrate: name for name, way in WAYS.items()}
+METHODS = {method.migrate: name for name, method in INSTALL_METHODS.items()}
 
 # Each job's payload names the case that it covers. Each line runs in its own transaction.
 JOBS = """

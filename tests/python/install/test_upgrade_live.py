@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from support import catalog
-from support.install_methods import NEWEST, WAYS, pgq
+from support.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.servers import Server, wait_for_lock, wait_until
 from support.upgrade import PREVIOUS, Connection, column, installed, migrate, script, value
 
@@ -138,7 +138,7 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
     blocker = begin(session(), "select cancel(31)")
     setting = "default_transaction_isolation = 'repeatable read'"
     conn.execute(f"alter database {conn.info.dbname} set {setting}".encode())
-    upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+    upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
     waiting = "select pid from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
     wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
     blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
@@ -147,7 +147,7 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
         with pytest.raises(AssertionError, match="overlaps a change of privileges") as failed:
             upgrade.result()
         assert "end $release$" not in str(failed.value)
-        upgrade = pool.submit(WAYS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+        upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
     upgrade.result()
     assert value(conn, "select state from get_job(31)") == "cancelled"
     assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"

@@ -34,7 +34,7 @@ from pgq_sql.client._sync.connections import open_connection
 from pgq_sql.metrics import JOB_SECONDS, QueueMetrics, WorkerMetrics, timed
 from pgq_sql.testing import drain
 from support.servers import ROOT, wait_for_lock, wait_until
-from support.workers import PATIENCE, Record
+from support.workers import WAIT_TIMEOUT, Record
 
 GUIDE = ROOT / "docs" / "howto" / "observe.md"
 HOUR = timedelta(hours=1)
@@ -159,10 +159,10 @@ class TestQueues:
             with connect() as waiting:
                 end = other.submit(waiting.execute, "select pgq_sql.pause_queue('q')")
                 with connect() as watch:
-                    wait_for_lock(watch, waiting.info.backend_pid, PATIENCE)
+                    wait_for_lock(watch, waiting.info.backend_pid, WAIT_TIMEOUT)
                 assert scraped(registry(QueueMetrics(client)))["pgq_paused{queue=q}"] == 0
                 busy.rollback()
-                end.result(PATIENCE)
+                end.result(WAIT_TIMEOUT)
 
     def test_concurrent_scrapes(self, client):
         scrape = registry(QueueMetrics(client))
@@ -305,9 +305,9 @@ def test_the_guides_example(client, database, tmp_path):
         text=True,
     )
     try:
-        wait_until(acked, PATIENCE, message="the metric of the job")
+        wait_until(acked, WAIT_TIMEOUT, message="the metric of the job")
         working.send_signal(signal.SIGTERM)
-        out, err = working.communicate(timeout=PATIENCE)
+        out, err = working.communicate(timeout=WAIT_TIMEOUT)
     finally:
         working.kill()
         working.wait()

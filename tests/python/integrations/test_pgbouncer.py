@@ -15,9 +15,9 @@ import pytest
 from pgq_sql import AsyncClient, AsyncWorker, Client, Report, Worker
 from pgq_sql.worker import _listener
 from support.fixtures import dbname_of
-from support.pgbouncer import PROGRAM, SESSIONS_OWN, Pgbouncer
+from support.pgbouncer import NEED_SESSION_STATE, PROGRAM, Pgbouncer
 from support.servers import ROOT, wait_until
-from support.workers import PATIENCE, Record, listening, messages, running
+from support.workers import WAIT_TIMEOUT, Record, listening, messages, running
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 
@@ -50,7 +50,7 @@ def queue(conn):
 
 @pytest.fixture
 def short_probe(monkeypatch):
-    monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.2)
+    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.2)
 
 
 @pytest.mark.slow
@@ -66,7 +66,7 @@ def test_client_suite_through_pgbouncer(server):
         "-p",
         "no:cacheprovider",
     ]
-    command += [f"--deselect=tests/python/{name}" for name in SESSIONS_OWN]
+    command += [f"--deselect=tests/python/{name}" for name in NEED_SESSION_STATE]
     command += [str(HERE / name) for name in (*sorted(files), "client/test_async_client.py")]
     done = subprocess.run(
         command,
@@ -78,7 +78,7 @@ def test_client_suite_through_pgbouncer(server):
         timeout=600,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert f"{len(SESSIONS_OWN)} deselected" in done.stdout
+    assert f"{len(NEED_SESSION_STATE)} deselected" in done.stdout
     assert "failed" not in done.stdout
 
 
@@ -144,9 +144,9 @@ class TestWorkerPolls:
             # Enqueue first, because a producer briefly holds the lock that listening() finds.
             client.enqueue_many("q", list(range(50)))
             with running(worker):
-                wait_until(lambda: worker.report.acked >= 50, PATIENCE)
+                wait_until(lambda: worker.report.acked >= 50, WAIT_TIMEOUT)
                 # The listener retries, warns once, and leaves no lock on the pooled session.
-                wait_until(lambda: len(attempts) > 3, PATIENCE)
+                wait_until(lambda: len(attempts) > 3, WAIT_TIMEOUT)
             with client._connect() as pooled:
                 left = pooled.execute("select pg_listening_channels()").fetchall()
         assert set(attempts) == {0}
@@ -190,7 +190,7 @@ class TestWorkerPolls:
             async with psycopg_pool.AsyncConnectionPool(dsn, kwargs=kwargs, open=False) as pool:
                 return await work(AsyncClient(pool))
 
-        report = asyncio.run(asyncio.wait_for(act(), 3 * PATIENCE))
+        report = asyncio.run(asyncio.wait_for(act(), 3 * WAIT_TIMEOUT))
         assert report == Report(claimed=50, acked=50)
         assert sorted(effects) == list(range(50))
         assert messages(caplog.records, logging.WARNING) == [POLLING_WARNING]
@@ -207,7 +207,7 @@ class TestWorkerListens:
             )
             with running(worker):
                 for count in range(1, 4):
-                    wait_until(lambda: listening(conn), PATIENCE)
+                    wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                     client.enqueue("q")
                     record.wait(count)
 
@@ -222,10 +222,10 @@ class TestWorkerListens:
         with Client(bouncer("session", 10).dsn(dbname_of(database))) as client:
             worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))
             with running(worker):
-                wait_until(lambda: listening(conn), PATIENCE)
+                wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                 client.enqueue("q")
                 record.wait(1)
-            wait_until(lambda: not listening(conn), PATIENCE)
+            wait_until(lambda: not listening(conn), WAIT_TIMEOUT)
         assert messages(caplog.records, logging.WARNING) == []
 
     @pytest.mark.usefixtures("short_probe")
@@ -253,12 +253,12 @@ class TestWorkerListens:
                 client, {"q": record}, poll_interval=timedelta(seconds=NEVER), listener_dsn=database
             )
             with running(worker):
-                wait_until(lambda: listening(conn), PATIENCE)
+                wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                 pooler.console(f"pause {name}")
                 conn.execute("select pg_terminate_backend(%s)", listening(conn))
-                wait_until(waits_for_the_client, PATIENCE)
+                wait_until(waits_for_the_client, WAIT_TIMEOUT)
                 pooler.console(f"resume {name}")
-                wait_until(lambda: listening(conn), PATIENCE)
+                wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                 client.enqueue("q")
                 record.wait(1)
         assert POLLING_WARNING not in messages(caplog.records, logging.WARNING)

@@ -19,7 +19,7 @@ from pgq_sql import (
 )
 from pgq_sql.testing import Drained, Runaway, _drain, async_drain, drain
 from support.servers import wait_until
-from support.workers import PATIENCE, Record, states, steal
+from support.workers import WAIT_TIMEOUT, Record, states, steal
 
 pytestmark = pytest.mark.usefixtures("no_thread_left")
 
@@ -220,7 +220,7 @@ class TestDrain:
                 assert found.lease_until is not None
                 return found.lease_until > job.lease_until
 
-            wait_until(renewed, PATIENCE)
+            wait_until(renewed, WAIT_TIMEOUT)
 
         assert drain(client, {"q": handle}).acked == 1
 

@@ -15,7 +15,7 @@ from psycopg import sql
 from starlette.testclient import TestClient
 
 from pgq_sql import VersionMismatch
-from support.resources import PATIENCE, files, threads
+from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import ROOT, wait_until
 from support.workers import kill
 
@@ -96,7 +96,7 @@ class TestStarlette:
             assert [response.json() for response in responses] == [
                 {"order": n + 1} for n in range(5)
             ]
-            wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], PATIENCE)
+            wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], WAIT_TIMEOUT)
         assert tasks.left == set()
         assert threads() == []
         assert {fd: name for fd, name in files().items() if before.get(fd) != name} == {}
@@ -116,7 +116,7 @@ class TestStarlette:
 
         async def slow(job):
             started.set()
-            await asyncio.to_thread(stopping.wait, PATIENCE)
+            await asyncio.to_thread(stopping.wait, WAIT_TIMEOUT)
             await send(job)
 
         def stop_and_signal(worker, **options):
@@ -127,7 +127,7 @@ class TestStarlette:
         monkeypatch.setattr(app.AsyncWorker, "stop", stop_and_signal)
         with TestClient(app.app) as browser:
             browser.post("/orders", json={"total": 1})
-            assert started.wait(PATIENCE)
+            assert started.wait(WAIT_TIMEOUT)
             assert mailed(shop) == []
         assert mailed(shop) == [1]
 
@@ -139,19 +139,19 @@ class TestStarlette:
             # Reject new connections and terminate the existing ones.
             admin.execute(allow.format(name, False))
             kill(shop)
-            wait_until(lambda: browser.get("/healthz").status_code == 503, PATIENCE)
+            wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
             assert browser.get("/healthz").json() == {"error": "OperationalError"}
             admin.execute(allow.format(name, True))
-            wait_until(lambda: browser.get("/healthz").status_code == 200, PATIENCE)
+            wait_until(lambda: browser.get("/healthz").status_code == 200, WAIT_TIMEOUT)
             # SQLAlchemy has not connected yet, so its pool holds no broken connection.
             browser.post("/orders", json={"total": 1})
-            wait_until(lambda: mailed(shop) == [1], PATIENCE)
+            wait_until(lambda: mailed(shop) == [1], WAIT_TIMEOUT)
 
     def test_missing_schema_is_reported(self, empty_database, app, monkeypatch):
         monkeypatch.setattr(app, "DSN", empty_database)
         with pytest.raises(VersionMismatch), TestClient(app.app) as browser:  # noqa: PT012
-            wait_until(lambda: browser.get("/healthz").status_code == 503, PATIENCE)
-            wait_until(lambda: "ended" in browser.get("/healthz").json()["error"], PATIENCE)
+            wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
+            wait_until(lambda: "ended" in browser.get("/healthz").json()["error"], WAIT_TIMEOUT)
 
     def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
@@ -160,7 +160,7 @@ class TestStarlette:
             assert count(conn, "orders") == 0
             conn.execute("select pgq_sql.create_queue('emails')")
             assert browser.post("/orders", json={"total": 1}).status_code == 201
-            wait_until(lambda: mailed(conn) == [2], PATIENCE)
+            wait_until(lambda: mailed(conn) == [2], WAIT_TIMEOUT)
 
 
 SETTINGS = """
@@ -214,9 +214,9 @@ def test_django(database, shop, tmp_path, number):
         text=True,
     )
     try:
-        wait_until(lambda: mailed(shop) == [1, 2, 3], PATIENCE)
+        wait_until(lambda: mailed(shop) == [1, 2, 3], WAIT_TIMEOUT)
         working.send_signal(number)
-        out, err = working.communicate(timeout=PATIENCE)
+        out, err = working.communicate(timeout=WAIT_TIMEOUT)
     finally:
         working.kill()
         working.wait()

@@ -40,10 +40,10 @@ def enqueue_many(count):
     ],
 )
 def test_second_settle_call_waits_for_the_first(stage, first, second, expected, live_jobs):
-    stage.say(ENQUEUE, CLAIM)
+    stage.select(ENQUEUE, CLAIM)
     calls = (stage.session(), first), (stage.session(), second)
     assert interleave(stage.conn, *calls, commits=True, waits=True) == expected
-    assert stage.say("count(*) from job") == live_jobs
+    assert stage.select("count(*) from job") == live_jobs
 
 
 @pytest.mark.parametrize("first", [ACK, RETRY, RELEASE, DEAD_LETTER, HEARTBEAT])
@@ -52,17 +52,17 @@ def test_ack_succeeds_after_another_call_rolls_back(stage, first):
 
 
 def test_concurrent_claims_return_disjoint_jobs(stage):
-    stage.say(enqueue_many(5))
+    stage.select(enqueue_many(5))
     first = stage.session()
     claim = "array_agg(job_id) from claim('q', 'w', 3)"
     with first.transaction(force_rollback=True):
         assert run_step(first, claim) == [1, 2, 3]
-        assert stage.say(claim) == [4, 5]
-    assert stage.say(claim) == [1, 2, 3]
+        assert stage.select(claim) == [4, 5]
+    assert stage.select(claim) == [1, 2, 3]
 
 
 def test_acks_of_the_same_jobs_in_opposite_order_do_not_deadlock(stage):
-    stage.say(enqueue_many(200), "claim('q', 'w', 200)")
+    stage.select(enqueue_many(200), "claim('q', 'w', 200)")
     ids = list(range(1, 201))
     batches = [(stage.session(), ids), (stage.session(), ids[::-1])]
     calls = [Call(conn, ACK_MANY, batch, [1] * 200) for conn, batch in batches]
@@ -70,7 +70,7 @@ def test_acks_of_the_same_jobs_in_opposite_order_do_not_deadlock(stage):
 
 
 def test_ack_many_locks_in_id_order(stage):
-    stage.say(enqueue_many(9), "claim('q', 'w', 9)")
+    stage.select(enqueue_many(9), "claim('q', 'w', 9)")
     leases = [6, 7, 8, 9, 1, 2, 3, 4, 5], [1] * 9
     holder, acker = stage.session(), stage.session()
     holder.execute("set lock_timeout = '1s'")
@@ -93,11 +93,11 @@ def test_producers_that_create_the_same_lane_do_not_wait(stage):
 def test_second_create_queue_waits_for_the_first(stage, commits):
     create = "create_queue('new')"
     stage.race(Race([], create, create, not commits, [], commits=commits, waits=True))
-    assert stage.say("count(*) from queues where queue = 'new'") == 1
+    assert stage.select("count(*) from queues where queue = 'new'") == 1
 
 
 def test_first_claim_after_lease_expiry_returns_the_job(stage):
-    assert stage.say(ENQUEUE, CLAIM, late("attempt from claim('q', 'w')")) == 2
+    assert stage.select(ENQUEUE, CLAIM, late("attempt from claim('q', 'w')")) == 2
 
 
 @pytest.fixture
@@ -111,7 +111,7 @@ def listener(stage):
 
 def count_notifications(stage, listener, *steps):
     """Runs the steps and counts the notifications that arrive before a marker sent after them."""
-    stage.say(*steps, "pg_notify('marker', '')")
+    stage.select(*steps, "pg_notify('marker', '')")
     channels = []
     while "marker" not in channels:
         received = list(listener.notifies(timeout=10, stop_after=1))
@@ -130,6 +130,6 @@ def test_only_idle_consumers_are_notified(stage, listener):
 
 
 def test_sweep_respects_notify_false(stage, listener):
-    stage.say("alter_queue('q', notify => false)", ENQUEUE, CLAIM)
-    assert stage.say(late("count from sweep() where task = 'recovered'")) == 1
+    stage.select("alter_queue('q', notify => false)", ENQUEUE, CLAIM)
+    assert stage.select(late("count from sweep() where task = 'recovered'")) == 1
     assert count_notifications(stage, listener) == 0

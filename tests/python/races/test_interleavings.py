@@ -102,7 +102,7 @@ def test_races_on_an_unclaimed_job(stage, race):
 )
 def test_a_running_job_ends_once(stage, keep_done, one, commits, other, expected, outcome):
     if keep_done:
-        stage.say("alter_queue('q', keep_done => '1 day')")
+        stage.select("alter_queue('q', keep_done => '1 day')")
     final_jobs = [(1, outcome, 1, 1)] if keep_done else []
     after = {ACK: "gone", HEARTBEAT: "gone", CANCEL: "gone", CLAIM: None}
     stage.race(
@@ -113,7 +113,7 @@ def test_a_running_job_ends_once(stage, keep_done, one, commits, other, expected
 @pytest.mark.parametrize("end", ["dead_letter(1, 1)", "retry(1, 1)"])
 def test_the_last_attempt_ends_once(stage, end):
     """The second call returns "gone", not "dead"."""
-    stage.say("alter_queue('q', max_attempts => 1)")
+    stage.select("alter_queue('q', max_attempts => 1)")
     stage.race(Race(claimed, ACK, end, "gone", [], waits=True))
 
 
@@ -180,17 +180,17 @@ def test_heartbeat_succeeds_after_a_rolled_back_cancel(stage):
     ids=str,
 )
 def test_moved_job_is_claimed_at_its_new_position(stage, race):
-    stage.say(*race.given)
+    stage.select(*race.given)
     # Advance the watermark of the higher-priority lane past the job's current run_at.
-    wait_until(lambda: stage.say("_time_bucket(_now()) > enqueued_at from job"))
-    stage.say("enqueue('q', priority => 5)", CLAIM, "sweep()")
-    assert stage.say("max(head) > (select j.enqueued_at from job j where j.id = 1) from mark")
-    stage.say("cancel(2)")
+    wait_until(lambda: stage.select("_time_bucket(_now()) > enqueued_at from job"))
+    stage.select("enqueue('q', priority => 5)", CLAIM, "sweep()")
+    assert stage.select("max(head) > (select j.enqueued_at from job j where j.id = 1) from mark")
+    stage.select("cancel(2)")
     stage.race(replace(race, given=[]))
     if race.final_jobs == READY:
-        assert stage.say(CLAIM) == 1
-        assert stage.say(CLAIM, ACK) == "acked"
-        assert stage.places() == []
+        assert stage.select(CLAIM) == 1
+        assert stage.select(CLAIM, ACK) == "acked"
+        assert stage.job_states() == []
 
 
 @pytest.mark.parametrize(
@@ -205,7 +205,7 @@ def test_moved_job_is_claimed_at_its_new_position(stage, race):
 )
 def test_second_call_registers_in_the_final_lane(stage, given, one, other, priority):
     """Registration keeps that lane's watermark from passing the uncommitted job."""
-    stage.say(*given)
+    stage.select(*given)
     first, second = stage.session(), stage.session()
     with second.transaction():
         interleave(stage.conn, (first, one), (second, other), commits=True, waits=True)
@@ -215,7 +215,7 @@ def test_second_call_registers_in_the_final_lane(stage, given, one, other, prior
             [second.info.backend_pid, priority],
         ).fetchone()
         assert registered == (1,)
-    assert stage.say(CLAIM, PRIORITY) == priority
+    assert stage.select(CLAIM, PRIORITY) == priority
 
 
 @pytest.mark.parametrize(("commits", "purged", "final_jobs"), [(True, 0, RUNNING), (False, 1, [])])
@@ -231,7 +231,7 @@ TWICE = "string_agg(outcome, ' ') from release_many('{%s}', '{1,1,1}')"
 
 def test_batches_with_duplicate_ids_do_not_deadlock(stage):
     """Each batch locks all its jobs in id order before it settles any."""
-    stage.say(ENQUEUE, ENQUEUE, ENQUEUE, "count(*) from claim('q', 'w', 3)")
+    stage.select(ENQUEUE, ENQUEUE, ENQUEUE, "count(*) from claim('q', 'w', 3)")
     holder, one, other = stage.session(), stage.session(), stage.session()
     other.execute("set statement_timeout = '5s'")
     with holder.transaction(force_rollback=True):

@@ -77,9 +77,9 @@ def test_dead_job_is_redriven_or_discarded_once(stage, race):
     stage.race(race)
     if race.final_jobs == REDRIVEN:
         # A token from before the job was dead-lettered stays invalid.
-        assert stage.say(CLAIM) == 1
-        assert stage.say("ack(1, 1)") == "lost"
-        assert stage.say("ack(1, 2)") == "acked"
+        assert stage.select(CLAIM) == 1
+        assert stage.select("ack(1, 1)") == "lost"
+        assert stage.select("ack(1, 2)") == "acked"
 
 
 LETTERS = "array_agg(letter_id order by letter_id) from redrive_queue('letters')"
@@ -167,15 +167,15 @@ def test_dead_letter_races_with_a_change_of_dead_letter_queue(stage, race):
 
 def test_dead_letter_survives_a_concurrent_drop_of_its_queue(stage):
     """The letter commits after the drop, so a sweep moves it to dead_jobs."""
-    stage.say(*running, SET_DLQ)
+    stage.select(*running, SET_DLQ)
     sender = stage.session()
     with sender.transaction():
         assert sender.execute(f"select {DEAD_LETTER}".encode()).fetchone() == ("dead",)
-        assert stage.say(RESET_DLQ) is True
-        assert stage.say(DROP_DLQ) == 0
-    assert stage.say("count from sweep() where task = 'dropped'") == 1
-    assert stage.places() == [(2, "dead", 0, 0)]
-    assert stage.say("reason || (payload ->> 'job_id') from dead_jobs") == "queue dropped1"
+        assert stage.select(RESET_DLQ) is True
+        assert stage.select(DROP_DLQ) == 0
+    assert stage.select("count from sweep() where task = 'dropped'") == 1
+    assert stage.job_states() == [(2, "dead", 0, 0)]
+    assert stage.select("reason || (payload ->> 'job_id') from dead_jobs") == "queue dropped1"
 
 
 DLQ_COUNT = "count(*) from queues where queue = 'letters'"

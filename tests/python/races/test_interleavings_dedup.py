@@ -69,7 +69,7 @@ def test_second_producer_of_a_key_rolls_back(stage, first, second):
     with other.transaction(force_rollback=True):
         result = interleave(stage.conn, (one, first), (other, second), commits=True, waits=True)
         assert result == ("existing" if second == IGNORE else "replaced")
-    assert stage.places() == READY
+    assert stage.job_states() == READY
     assert stage.held() == [("k", 1)]
 
 
@@ -167,7 +167,7 @@ def test_replace_races_with_control_functions(stage, race):
     stage.race(race)
     assert stage.held() == [("k", job_id) for job_id, *_ in race.final_jobs]
     if race.final_jobs:
-        assert stage.say(PAYLOAD) == 2
+        assert stage.select(PAYLOAD) == 2
 
 
 def test_replaced_job_keeps_its_token(stage):
@@ -195,7 +195,7 @@ def test_a_running_job_does_not_wait_for_the_producer_of_its_successor(
     stage.race(Race(running, REPLACE, step, expected, after, commits=commits))
     lives = bool(final_jobs) and final_jobs[0][1] != "dead"
     assert stage.held() == ([("k", 2)] if commits else [("k", 1)] if lives else [])
-    assert stage.say(IGNORE) == ("existing" if commits or lives else "inserted")
+    assert stage.select(IGNORE) == ("existing" if commits or lives else "inserted")
 
 
 @pytest.mark.parametrize("commits", [True, False])
@@ -211,14 +211,14 @@ def test_two_successors_of_a_running_job(stage, commits):
 
 def test_two_replacements_race_with_a_release(stage):
     """The later payload wins, and only one of the two replacements remains."""
-    stage.say(*running)
+    stage.select(*running)
     holder, second, third = stage.session(), stage.session(), stage.session()
     with holder.transaction():
         # Blocks both producers after they have found that the key exists.
         holder.execute("select from dedup for update")
         one = Call(second, "select " + REPLACE.replace("'2'", "'3'"))
         wait_for_lock(stage.conn, second.info.backend_pid)
-        assert stage.say("release(1, 1)") == "released"
+        assert stage.select("release(1, 1)") == "released"
         other = Call(third, "select " + REPLACE.replace("'2'", "'4'"))
         wait_for_lock(stage.conn, third.info.backend_pid)
     assert one.end() in ("replaced", "inserted")
@@ -257,9 +257,9 @@ def test_batches_with_the_same_keys_in_opposite_orders(stage, mode, commits):
 )
 @pytest.mark.parametrize("mode", ["ignore", "replace"])
 def test_batches_in_opposite_orders_blocked_halfway(stage, mode, given, locked_row, first):
-    stage.say(enqueue_many("a,m,z", "1,2,3"))
+    stage.select(enqueue_many("a,m,z", "1,2,3"))
     if given in ("running", "finished"):
-        stage.say("claim('q', 'w', 3)")
+        stage.select("claim('q', 'w', 3)")
     if given == "finished":
         # A job that finishes while its successor is uncommitted leaves its dedup row behind.
         stage.conn.execute("delete from job")
@@ -279,13 +279,13 @@ def test_batches_in_opposite_orders_blocked_halfway(stage, mode, given, locked_r
     else:
         assert results == [first, "replaced"]
     waiting = 0 if (given, mode) == ("running", "ignore") else 3
-    assert stage.say("count(*) from jobs where state = 'ready'") == waiting
+    assert stage.select("count(*) from jobs where state = 'ready'") == waiting
     assert [row[0] for row in stage.held()] == ["a", "m", "z"]
 
 
 def test_batch_locks_jobs_in_id_order(stage):
     """purge_queue and drop_queue use the same order, which prevents deadlocks."""
-    stage.say(enqueue_many("a,b", "1,2"))
+    stage.select(enqueue_many("a,b", "1,2"))
     holder, second = stage.session(), stage.session()
     with holder.transaction():
         holder.execute("select from job where id = 1 for update")
@@ -298,13 +298,13 @@ def test_batch_locks_jobs_in_id_order(stage):
 
 def test_batch_locks_no_key_out_of_order(stage):
     """A batch does not return to a key that was released after the batch passed it."""
-    stage.say(FIRST.replace("'k'", "'a'"))
+    stage.select(FIRST.replace("'k'", "'a'"))
     holder, second = stage.session(), stage.session()
     with holder.transaction(force_rollback=True):
         run_step(holder, FIRST.replace("'k'", "'b'"))
         batch = Call(second, "select " + enqueue_many("a,b", "3,4"))
         wait_for_lock(stage.conn, second.info.backend_pid)
-        assert stage.say("cancel(1)") == "cancelled"
+        assert stage.select("cancel(1)") == "cancelled"
     assert batch.end() == "existing inserted"
     assert [key for key, _ in stage.held()] == ["b"]
 

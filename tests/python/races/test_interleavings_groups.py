@@ -66,10 +66,10 @@ def test_two_producers_in_an_idle_group(stage, commits):
     with first.transaction(force_rollback=not commits):
         assert run_step(first, ENQUEUE) == 1
         assert run_step(second, ENQUEUE) == 2
-        assert stage.say(CLAIM) == 2
-    assert stage.say(CLAIM) is None
-    assert stage.places() == ([(1, "waiting", 0, 0)] if commits else []) + [SECOND_RUNS]
-    assert stage.say("ack(2, 1)", CLAIM) == (1 if commits else None)
+        assert stage.select(CLAIM) == 2
+    assert stage.select(CLAIM) is None
+    assert stage.job_states() == ([(1, "waiting", 0, 0)] if commits else []) + [SECOND_RUNS]
+    assert stage.select("ack(2, 1)", CLAIM) == (1 if commits else None)
 
 
 @pytest.mark.parametrize(
@@ -126,15 +126,15 @@ def test_head_finishes_while_the_next_job_is_locked(stage, race):
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_third_job_runs_if_the_second_is_cancelled(stage, commits):
-    stage.say(*parked, ENQUEUE, CLAIM)
+    stage.select(*parked, ENQUEUE, CLAIM)
     first, second = stage.session(), stage.session()
     result = interleave(
         stage.conn, (first, "cancel(2)"), (second, ACK), commits=commits, waits=False
     )
     assert result == "acked"
-    assert stage.say(CLAIM) == (3 if commits else 2)
-    assert stage.say(CLAIM) is None
-    assert stage.say("ack(2, 1)", CLAIM) == (None if commits else 3)
+    assert stage.select(CLAIM) == (3 if commits else 2)
+    assert stage.select(CLAIM) is None
+    assert stage.select("ack(2, 1)", CLAIM) == (None if commits else 3)
 
 
 RECOVER = late("count from sweep() where task = 'recovered'")
@@ -171,14 +171,14 @@ def test_group_batch_stops_before_a_locked_job(stage, commits):
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_concurrent_claims_respect_a_group_limit_of_two(stage, commits):
-    stage.say("alter_queue('q', group_limit => 2)", *two, ENQUEUE)
+    stage.select("alter_queue('q', group_limit => 2)", *two, ENQUEUE)
     first, second = stage.session(), stage.session()
     assert (
         interleave(stage.conn, (first, CLAIM), (second, CLAIM), commits=commits, waits=False)
         is None
     )
-    assert [stage.say(CLAIM) for _ in range(3)] == ([2, None, None] if commits else [1, 2, None])
-    assert stage.say("ack(1, 1)", CLAIM) == 3
+    assert [stage.select(CLAIM) for _ in range(3)] == ([2, None, None] if commits else [1, 2, None])
+    assert stage.select("ack(1, 1)", CLAIM) == 3
 
 
 UNBLOCK = "unblock_group('q', 'g')"
@@ -201,31 +201,31 @@ DISCARD = "discard_dead('{1}')"
     ],
 )
 def test_two_calls_unblock_the_same_group(stage, one, other, commits, expected, runs):
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
-    assert stage.say(CLAIM) is None
+    stage.select("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
+    assert stage.select(CLAIM) is None
     first, second = stage.session(), stage.session()
     result = interleave(stage.conn, (first, one), (second, other), commits=commits, waits=True)
     assert result == expected
-    assert stage.say(CLAIM) == runs
-    assert stage.say(CLAIM) is None
+    assert stage.select(CLAIM) == runs
+    assert stage.select(CLAIM) is None
 
 
 def test_unblock_waits_for_a_claim_that_parks_the_backlog(stage):
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
+    stage.select("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
     claimer, other = stage.session(), stage.session()
     with claimer.transaction():
         assert run_step(claimer, CLAIM) is None
         unblock = Call(other, f"select {UNBLOCK}")
         wait_for_lock(stage.conn, other.info.backend_pid)
     assert unblock.end() == 1
-    assert stage.say(CLAIM) == 2
+    assert stage.select(CLAIM) == 2
 
 
 def test_acks_of_group_heads_in_opposite_orders_do_not_deadlock(stage):
-    stage.say(*(f"enqueue('q', group_key => '{key}')" for key in "abcdabcd"))
+    stage.select(*(f"enqueue('q', group_key => '{key}')" for key in "abcdabcd"))
     all_next = "string_agg(job_id::text, ' ' order by job_id) from claim('q', 'w', 9)"
-    assert stage.say(all_next) == "1 2 3 4"
-    assert stage.say(CLAIM) is None
+    assert stage.select(all_next) == "1 2 3 4"
+    assert stage.select(CLAIM) is None
     holder, first, second = stage.session(), stage.session(), stage.session()
     with holder.transaction():
         holder.execute("select from job where id = 2 for update")
@@ -235,26 +235,26 @@ def test_acks_of_group_heads_in_opposite_orders_do_not_deadlock(stage):
         wait_for_lock(stage.conn, second.info.backend_pid)
     assert one.end() == "acked acked acked"
     assert other.end() == "gone acked gone"
-    assert stage.say(all_next) == "5 6 7 8"
+    assert stage.select(all_next) == "5 6 7 8"
 
 
 @pytest.mark.parametrize("claim", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
 def test_claim_skips_locked_grouped_jobs(stage, claim):
     """The claim scans further when all of its first candidates are locked."""
-    stage.say(*(f"enqueue('q', group_key => '{key}')" for key in "abc"), "enqueue('q')")
+    stage.select(*(f"enqueue('q', group_key => '{key}')" for key in "abc"), "enqueue('q')")
     with stage.session().transaction() as transaction:
         transaction.connection.execute("select suspend(1), suspend(2)")
-        assert stage.say(claim) == 3
-        assert stage.say(claim) == 4
-        assert stage.say(claim) is None
+        assert stage.select(claim) == 3
+        assert stage.select(claim) == 4
+        assert stage.select(claim) is None
 
 
 @pytest.mark.parametrize("claim", [CLAIM, "job_id from claim_group('q', 'w', 1)"])
 def test_claim_skips_a_locked_ungrouped_job(stage, claim):
-    stage.say("enqueue('q')", "enqueue('q')", ENQUEUE)
+    stage.select("enqueue('q')", "enqueue('q')", ENQUEUE)
     with stage.session().transaction() as transaction:
         transaction.connection.execute("select suspend(1)")
-        assert [stage.say(claim) for _ in range(3)] == [2, 3, None]
+        assert [stage.select(claim) for _ in range(3)] == [2, 3, None]
 
 
 def test_limited_claim_does_not_wait_for_an_open_ack(stage):
@@ -283,32 +283,32 @@ def test_two_claims_from_a_queue_with_a_limit(stage, commits):
     ids=["new", "reprioritized", "released"],
 )
 def test_claim_does_not_wait_to_park_a_locked_job(stage, given, runs):
-    stage.say(*given)
+    stage.select(*given)
     with stage.session().transaction() as transaction:
         run_step(transaction.connection, SUSPEND)
-        assert stage.say(NEXT) == runs
-    assert stage.say("state from jobs where job_id = 2") == "suspended"
+        assert stage.select(NEXT) == runs
+    assert stage.select("state from jobs where job_id = 2") == "suspended"
 
 
 def test_claim_does_not_wait_for_unblock_group(stage):
-    stage.say("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
+    stage.select("alter_queue('q', dead_group => 'block')", *two, CLAIM, DEAD_LETTER)
     with stage.session().transaction() as transaction:
         run_step(transaction.connection, UNBLOCK)
-        assert stage.say(NEXT) is None
-    assert stage.say(CLAIM) == 2
+        assert stage.select(NEXT) is None
+    assert stage.select(CLAIM) == 2
 
 
 def test_long_backlog_behind_an_open_ack_hides_no_other_job(stage):
     """The claim parks the backlog without locking the head, and a later sweep unparks it."""
     keys = "group_keys => array_fill('g'::text, '{8000}')"
     backlog = f"count(*) from enqueue_many('q', array_fill('1'::jsonb, '{{8000}}'), {keys})"
-    stage.say(backlog, "enqueue('q')", CLAIM)
+    stage.select(backlog, "enqueue('q')", CLAIM)
     ending = stage.session()
     with ending.transaction():
         assert run_step(ending, ACK) == "acked"
-        assert stage.say(CLAIM) == 8001
-    stage.say("sweep()")
-    assert stage.say(CLAIM) == 2
+        assert stage.select(CLAIM) == 8001
+    stage.select("sweep()")
+    assert stage.select(CLAIM) == 2
 
 
 def test_many_groups_with_open_acks_hide_no_other_job(stage):
@@ -318,7 +318,7 @@ def test_many_groups_with_open_acks_hide_no_other_job(stage):
         payloads = f"array_fill('1'::jsonb, '{{{count}}}')"
         return f"count(*) from enqueue_many('q', {payloads}, group_keys => {keys}::text[])"
 
-    stage.say(
+    stage.select(
         enqueue(300, "array(select generate_series(1, 300))"),
         ENQUEUE,
         "count(*) from claim('q', 'w', 200)",
@@ -331,7 +331,7 @@ def test_many_groups_with_open_acks_hide_no_other_job(stage):
     with ending.transaction():
         leases = "array(select generate_series(1, 300)), array_fill(1::bigint, '{300}')"
         assert run_step(ending, f"count(*) from ack_many({leases}) where outcome = 'acked'") == 300
-        wait_until(lambda: stage.say(CLAIM) == 7202, 5)
+        wait_until(lambda: stage.select(CLAIM) == 7202, 5)
 
 
 def test_thousands_of_running_jobs_hide_no_ready_job(stage):
@@ -340,8 +340,8 @@ def test_thousands_of_running_jobs_hide_no_ready_job(stage):
     with producer.transaction():
         assert run_step(producer, "job_id from enqueue('q')") == 1
         free = "count(*) from enqueue_many('q', array_fill('1'::jsonb, '{5100}'))"
-        stage.say(ENQUEUE, free, "count(*) from claim('q', 'w', 5100)")
-        assert stage.say(CLAIM) == 5102
+        stage.select(ENQUEUE, free, "count(*) from claim('q', 'w', 5100)")
+        assert stage.select(CLAIM) == 5102
 
 
 def test_grouped_claim_requires_read_committed(stage):
@@ -349,4 +349,4 @@ def test_grouped_claim_requires_read_committed(stage):
     old = stage.session(isolation="repeatable read")
     assert run_step(old, ENQUEUE) == 1
     assert run_step(old, CLAIM) == "25001"
-    assert stage.say(CLAIM) == 1
+    assert stage.select(CLAIM) == 1

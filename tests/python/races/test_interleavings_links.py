@@ -33,7 +33,7 @@ dead_tree = [ENQUEUE, CLAIM, ADD_CHILD, ADD_CHILD, "dead_letter(1, 1)"]
 )
 def test_dependency_is_settled_while_its_dependent_commits(stage, end, result, final_jobs):
     """The commit waits for the settle call, so no job is left waiting for a deleted one."""
-    stage.say(ENQUEUE, CLAIM)
+    stage.select(ENQUEUE, CLAIM)
     producer, worker = stage.session(), stage.session()
     producer.execute("begin")
     assert run_step(producer, DEPEND) == 2
@@ -43,8 +43,8 @@ def test_dependency_is_settled_while_its_dependent_commits(stage, end, result, f
             commit = pool.submit(producer.execute, "commit")
             wait_for_lock(stage.conn, producer.info.backend_pid)
         commit.result(10)
-    stage.say(CLAIM)
-    assert stage.places() == final_jobs
+    stage.select(CLAIM)
+    assert stage.job_states() == final_jobs
 
 
 @pytest.mark.parametrize("commits", [True, False])
@@ -80,16 +80,16 @@ def test_parent_moves_to_the_dead_letter_queue_while_its_child_is_acked(stage):
     letter = (3, "ready", 0, 0)
     given = [*LETTERS, *child_running]
     stage.race(Race(given, "ack(2, 1)", "dead_letter(1, 1)", "dead", [letter]))
-    assert stage.say("sweep()", "count(*) from link") == 0
+    assert stage.select("sweep()", "count(*) from link") == 0
 
 
 def test_sweep_skips_a_locked_child_of_a_dead_parent(stage):
-    stage.say(*child_running)
+    stage.select(*child_running)
     worker, other = stage.session(), stage.session()
     other.execute("set statement_timeout = '5s'")
     with worker.transaction(force_rollback=True):
         assert run_step(worker, "ack(2, 1)") == "acked"
         assert run_step(other, "dead_letter(1, 1)") == "dead"
         assert run_step(other, STRANDED) == 0
-    assert stage.say(STRANDED) == 1
-    assert stage.places() == [(1, "dead", 1, 1), (2, "dead", 1, 1)]
+    assert stage.select(STRANDED) == 1
+    assert stage.job_states() == [(1, "dead", 1, 1), (2, "dead", 1, 1)]

@@ -115,7 +115,7 @@ def test_queue_change_from_a_stale_snapshot_fails(stage, one, other, commits):
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 def test_dead_letter_and_grant_changes_require_read_committed(stage, step, isolation):
     """An old snapshot could miss a dropped dead-letter queue, a cycle or a revoked grant."""
-    stage.say("create_queue('r')")
+    stage.select("create_queue('r')")
     assert run_step(stage.session(isolation=isolation), step) == "25001"
 
 
@@ -154,33 +154,33 @@ def test_job_redriven_during_a_drop_is_dead_lettered_again(stage):
     given = [*claimed, "dead_letter(1, 1)"]
     final_jobs = [(1, "dead", 0, 1)]
     stage.race(Race(given, "redrive(array[1])", DROP, 0, final_jobs, then={DROPPED: 1}))
-    assert stage.say("discard_dead(queue => 'q')") == 1
+    assert stage.select("discard_dead(queue => 'q')") == 1
 
 
 def test_late_job_of_a_dropped_queue_does_not_enter_the_recreated_queue(stage):
     producer = stage.session()
     with producer.transaction():
         assert run_step(producer, "job_id from enqueue('q', priority => 7)") == 1
-        assert stage.say(DROP, CREATE) is True
-        assert stage.say(ENQUEUE) == 2
-    assert stage.say("array_agg(job_id) from claim('q', 'w', 9)") == [2]
-    assert stage.say(DROPPED) == 1
-    assert stage.places() == [(1, "dead", 0, 0), (2, "running", 1, 1)]
+        assert stage.select(DROP, CREATE) is True
+        assert stage.select(ENQUEUE) == 2
+    assert stage.select("array_agg(job_id) from claim('q', 'w', 9)") == [2]
+    assert stage.select(DROPPED) == 1
+    assert stage.job_states() == [(1, "dead", 0, 0), (2, "running", 1, 1)]
 
 
 def test_a_snapshot_from_before_the_drop_still_enqueues(stage):
     producer = stage.session(isolation="repeatable read")
     with producer.transaction():
         assert run_step(producer, "count(*) from queues") == 1
-        assert stage.say(DROP) == 0
+        assert stage.select(DROP) == 0
         assert run_step(producer, ENQUEUE) == 1
-    assert stage.say(DROPPED) == 1
-    assert stage.places() == DEAD
+    assert stage.select(DROPPED) == 1
+    assert stage.job_states() == DEAD
 
 
 def test_sweep_skips_a_locked_job_of_a_dropped_queue(stage):
     producer = stage.session()
     with producer.transaction():
         assert run_step(producer, ENQUEUE) == 1
-        assert stage.say(DROP) == 0
+        assert stage.select(DROP) == 0
     stage.race(Race([], "cancel(1)", DROPPED, 0, DEAD, commits=False, then={DROPPED: 1}))

@@ -27,7 +27,7 @@ NONE = []
 
 @pytest.fixture
 def stage(stage):
-    stage.say("alter_queue('q', visibility_timeout => '5 h')", SAME)
+    stage.select("alter_queue('q', visibility_timeout => '5 h')", SAME)
     stage.conn.execute(
         "update pgq_sql.schedule"
         " set tick_at = now() + interval '1 h', due_at = now() + interval '1 h'"
@@ -53,14 +53,14 @@ def test_tick_fires_once_without_blocking(stage, one, final_jobs, other, nothing
 @second_callers
 def test_rolled_back_tick_fires_again(stage, one, final_jobs, other, nothing):
     stage.race(Race([], one, other, nothing, REFIRED, commits=False, then={FIRE: 1}))
-    assert stage.say(FIRE) == 0
+    assert stage.select(FIRE) == 0
 
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_producer_of_the_same_dedup_key_does_not_block_a_claim(stage, commits):
     """Firing would wait for the producer, so the claim postpones the tick."""
     stage.conn.execute("update pgq_sql.schedule set dedup_key = 'k'")
-    stage.say("enqueue('q')")
+    stage.select("enqueue('q')")
     holder = "enqueue('q', dedup_key => 'k')"
     fired = [(2 if commits else 3, "ready", 0, 0)]
     after = {"last_error is null from schedule": True, FIRE: int(not commits)}
@@ -85,7 +85,7 @@ def test_a_schedule_is_changed_before_its_tick(stage, step, fired, commits):
     race = Race([], step, FIRE, 0, READY if after else NONE, commits=commits, then={FIRE: after})
     stage.race(race)
     if after:
-        assert stage.say("payload from job") == (7 if step == PAYLOAD and commits else {})
+        assert stage.select("payload from job") == (7 if step == PAYLOAD and commits else {})
 
 
 @pytest.mark.parametrize(
@@ -116,13 +116,15 @@ def test_two_sessions_create_the_same_schedule(stage, commits):
     """The workers of a deployment do this when they start together."""
     new = "schedule('new', 'q', every => '10000 days')"
     stage.race(Race([], new, new, True, NONE, commits=commits, waits=True))
-    assert stage.say("count(*) from schedule where name = 'new'") == 1
+    assert stage.select("count(*) from schedule where name = 'new'") == 1
 
 
 def test_concurrent_sessions_fire_each_missed_tick_once(stage):
     """Sweeps and claims fire 600 ticks in small batches, in order within each schedule."""
-    stage.say(REMOVE)
-    stage.say(*(f"schedule('{name}', 'q', every => '1 min', misfire => 'all')" for name in "abcde"))
+    stage.select(REMOVE)
+    stage.select(
+        *(f"schedule('{name}', 'q', every => '1 min', misfire => 'all')" for name in "abcde")
+    )
     sessions = [stage.session(FIRE) for _ in range(6)]
 
     def work(number):

@@ -203,28 +203,28 @@ late_job_cases = pytest.mark.parametrize(
 def test_expired_leases_past_a_locked_job_are_recovered(stage, step, swept_by):
     """The watermark stops at a locked job but claims skip it, so leases exist past the head."""
     short_claim = "count(*) from claim('q', 'w', 3, '1 ms')"
-    stage.say(
+    stage.select(
         "enqueue('q', dedup_key => 'k')", "enqueue_many('q', array_fill('1'::jsonb, array[3]))"
     )
     holder = stage.session()
     with holder.transaction(force_rollback=True):
         run_step(holder, step)
-        assert stage.say(short_claim) == 3
+        assert stage.select(short_claim) == 3
         if swept_by == "sweep":
-            assert stage.say(RECOVER) == 3
+            assert stage.select(RECOVER) == 3
         else:
-            wait_until(lambda: stage.say(short_claim) == 3, message="three jobs claimed again")
+            wait_until(lambda: stage.select(short_claim) == 3, message="three jobs claimed again")
 
 
 @pytest.mark.parametrize("step", ["ack(2, 1)", "outcome from heartbeat(2, 1, '3 hours')"])
 def test_sweep_skips_locked_leases_past_the_head(stage, step):
-    stage.say("enqueue('q')", "enqueue('q')")
+    stage.select("enqueue('q')", "enqueue('q')")
     with stage.session().transaction() as held, stage.session().transaction() as other:
         run_step(held.connection, SUSPEND)
-        assert stage.say(CLAIM) == 2
+        assert stage.select(CLAIM) == 2
         run_step(other.connection, step)
-        assert stage.say(RECOVER) == 0
-    assert stage.say(RECOVER) == 0
+        assert stage.select(RECOVER) == 0
+    assert stage.select(RECOVER) == 0
 
 
 @late_job_cases
@@ -252,7 +252,7 @@ def test_call_applies_to_a_late_job_that_a_sweep_requeues(stage, commits, step, 
 
 
 def test_concurrent_sweeps_recover_disjoint_jobs(stage):
-    stage.say("enqueue_many('q', array_fill('1'::jsonb, array[5]))", "claim('q', 'w', 5)")
+    stage.select("enqueue_many('q', array_fill('1'::jsonb, array[5]))", "claim('q', 'w', 5)")
     some = late("count from sweep(2) where task = 'recovered'")
     final_jobs = [(i, "ready", 1, 1) for i in range(1, 6)]
     stage.race(Race([], some, RECOVER, 3, final_jobs, then={RECOVER: 0}))
@@ -260,7 +260,7 @@ def test_concurrent_sweeps_recover_disjoint_jobs(stage):
 
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
 def test_acks_that_write_history_do_not_wait_for_each_other(stage, isolation):
-    stage.say(
+    stage.select(
         "alter_queue('q', keep_done => '1 day')",
         "enqueue_many('q', array['1', '2']::jsonb[])",
         "claim('q', 'w', 2)",
@@ -272,13 +272,13 @@ def test_acks_that_write_history_do_not_wait_for_each_other(stage, isolation):
 @pytest.fixture
 def history(stage):
     """Job 1 is in a history partition whose retention has ended. Job 2 is running."""
-    stage.say(
+    stage.select(
         "alter_queue('q', keep_done => '20 days')",
         "enqueue_many('q', array['1', '2']::jsonb[])",
         "claim('q', 'w', 2)",
     )
     stage.conn.execute("update pgq_sql.job set keep_done = interval '-20 days' where id = 1")
-    assert stage.say(ACK) == "acked"
+    assert stage.select(ACK) == "acked"
     return stage
 
 
@@ -293,7 +293,7 @@ def test_history_reader_blocks_neither_sweeps_nor_acks(history):
         assert run_step(acker, "ack(2, 1)") == "acked"
         assert run_step(reader, "count(*) from done_job") == 2
     assert run_step(sweeper, sweep) == 1
-    assert history.places() == [(2, "done", 1, 1)]
+    assert history.job_states() == [(2, "done", 1, 1)]
 
 
 @pytest.mark.parametrize("commits", [True, False])

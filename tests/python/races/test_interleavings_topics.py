@@ -72,13 +72,13 @@ def test_two_publishers_with_one_key(stage, commits):
 
 def test_queue_is_dropped_while_publish_waits_for_a_key(stage):
     """Publish skips the dropped queue without an error, because its caller named no queue."""
-    stage.say("create_queue('r')", SUBSCRIBE, "subscribe('a.b', 'r')")
+    stage.select("create_queue('r')", SUBSCRIBE, "subscribe('a.b', 'r')")
     holder, publisher = stage.session(), stage.session()
     with holder.transaction():
         holder.execute("select enqueue('q', dedup_key => 'k')")
         call = Call(publisher, f"select {KEYED}")
         wait_for_lock(stage.conn, publisher.info.backend_pid)
-        assert stage.say("drop_queue('r')") == 0
+        assert stage.select("drop_queue('r')") == 0
     assert call.end() == 1
-    assert stage.places() == ONE
-    assert stage.say(SUBSCRIPTIONS) == 1
+    assert stage.job_states() == ONE
+    assert stage.select(SUBSCRIPTIONS) == 1

@@ -31,7 +31,7 @@ def stage(stage):
     """Also checks that the test leaves no link without a job."""
     yield stage
     orphans = "count(*) from link l where l.job_id not in (select job_id from all_jobs)"
-    assert stage.say("sweep()", orphans) == 0
+    assert stage.select("sweep()", orphans) == 0
 
 
 @pytest.mark.parametrize("commits", [True, False])
@@ -39,35 +39,35 @@ def stage(stage):
 def test_the_last_two_children_end_at_once(stage, one, other, commits):
     """The parent runs once and sees both results."""
     first, second = f"ack({one}, 1, '1')", f"ack({other}, 1, '2')"
-    stage.say(*children_running)
+    stage.select(*children_running)
     result = interleave(
         stage.conn, (stage.session(), first), (stage.session(), second), commits=commits,
         waits=False,
     )  # fmt: skip
     assert result == "acked"
     if not commits:
-        assert stage.say(CLAIM) is None
-        assert stage.say(first) == "acked"
-    assert stage.say(CLAIM) == 1
-    assert stage.say(CLAIM) is None
+        assert stage.select(CLAIM) is None
+        assert stage.select(first) == "acked"
+    assert stage.select(CLAIM) == 1
+    assert stage.select(CLAIM) is None
     results = {one: 1, other: 2}
-    assert stage.say(RESULTS) == f"2 acked {results[2]}, 3 acked {results[3]}"
-    assert stage.say("ack(1, 1)") == "acked"
-    assert stage.places() == NONE
+    assert stage.select(RESULTS) == f"2 acked {results[2]}, 3 acked {results[3]}"
+    assert stage.select("ack(1, 1)") == "acked"
+    assert stage.job_states() == NONE
 
 
 @pytest.mark.parametrize("commits", [True, False])
 @pytest.mark.parametrize(("one", "other"), [(2, 3), (3, 2)])
 def test_claim_evaluates_a_parent_while_its_last_child_is_acked(stage, one, other, commits):
     """The claim neither waits for the ack nor parks the parent behind the finishing child."""
-    stage.say(*children_running)
+    stage.select(*children_running)
     first, claimer = stage.session(), stage.session()
     with first.transaction(force_rollback=not commits):
         assert run_step(first, f"ack({one}, 1)") == "acked"
-        assert stage.say(f"ack({other}, 1)") == "acked"
+        assert stage.select(f"ack({other}, 1)") == "acked"
         claimer.execute("set statement_timeout = '5s'")
         assert run_step(claimer, CLAIM) is None
-    assert stage.say(CLAIM) == (1 if commits else None)
+    assert stage.select(CLAIM) == (1 if commits else None)
 
 
 @pytest.mark.parametrize(
@@ -147,12 +147,12 @@ dead = [*parent, CHILD, CHILD, "dead_letter(1, 1)"]
 def test_concurrent_redrives_restore_the_whole_tree_once(
     stage, one, other, commits, expected, waits
 ):
-    stage.say(*dead)
+    stage.select(*dead)
     sessions = (stage.session(), one), (stage.session(), other)
     assert interleave(stage.conn, *sessions, commits=commits, waits=waits) == expected
-    assert stage.places() == [(1, "waiting", 0, 1), (2, "ready", 0, 0), (3, "ready", 0, 0)]
-    assert stage.say(CLAIM, CLAIM, "ack(2, 1)", "ack(3, 1)", CLAIM) == 1
-    assert stage.say(RESULTS) == "2 acked, 3 acked"
+    assert stage.job_states() == [(1, "waiting", 0, 1), (2, "ready", 0, 0), (3, "ready", 0, 0)]
+    assert stage.select(CLAIM, CLAIM, "ack(2, 1)", "ack(3, 1)", CLAIM) == 1
+    assert stage.select(RESULTS) == "2 acked, 3 acked"
 
 
 LATE_CLAIM = late(CLAIM)
@@ -239,10 +239,10 @@ def test_enqueue_waits_for_a_dependency_that_is_being_settled(
 
 def test_batches_that_end_children_of_the_same_parents(stage):
     """The acks skip the locked parents. A later claim unparks each parent once."""
-    stage.say(ENQUEUE, ENQUEUE)
+    stage.select(ENQUEUE, ENQUEUE)
     for parent_id in (1, 2, 2, 1):
-        stage.say(f"enqueue('q', parent_id => {parent_id})")
-    assert stage.say("count(*) from claim('q', 'w', 9)") == 4
+        stage.select(f"enqueue('q', parent_id => {parent_id})")
+    assert stage.select("count(*) from claim('q', 'w', 9)") == 4
     holder, first, second = stage.session(), stage.session(), stage.session()
     with holder.transaction():
         holder.execute("select from job where id in (1, 2) for update")
@@ -250,25 +250,25 @@ def test_batches_that_end_children_of_the_same_parents(stage):
             many = f"string_agg(outcome, ' ') from ack_many('{ids}', '{{1,1}}')"
             assert run_step(conn, many) == "acked acked"
     claim_all = "string_agg(job_id::text, ' ' order by job_id) from claim('q', 'w', 9)"
-    assert stage.say(late(claim_all)) == "1 2"
-    assert stage.say(claim_all) is None
+    assert stage.select(late(claim_all)) == "1 2"
+    assert stage.select(claim_all) is None
 
 
 def test_ack_does_not_wait_for_the_replacement_of_a_dependent(stage):
     """The two calls therefore cannot deadlock, whichever row each locks first."""
-    stage.say(*parent, "enqueue('q', dedup_key => 'k', depends_on => '{1}')")
+    stage.select(*parent, "enqueue('q', dedup_key => 'k', depends_on => '{1}')")
     producer = stage.session()
     with producer.transaction():
         replace = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
         assert run_step(producer, replace) == "replaced"
-        assert stage.say("ack(1, 1)") == "acked"
-    assert stage.say(CLAIM) == 2
-    assert stage.say("ack(2, 1)") == "acked"
+        assert stage.select("ack(1, 1)") == "acked"
+    assert stage.select(CLAIM) == 2
+    assert stage.select("ack(2, 1)") == "acked"
 
 
 @pytest.mark.parametrize("commits", [True, False])
 def test_waiting_cancel_tree_does_not_block_the_ack_of_a_sibling(stage, commits):
-    stage.say(*children_running)
+    stage.select(*children_running)
     holder, acking, cancelling = stage.session(), stage.session(), stage.session()
     with holder.transaction(force_rollback=not commits):
         assert run_step(holder, "ack(3, 1)") == "acked"
@@ -276,7 +276,7 @@ def test_waiting_cancel_tree_does_not_block_the_ack_of_a_sibling(stage, commits)
         wait_for_lock(stage.conn, cancelling.info.backend_pid)
         assert run_step(acking, "ack(2, 1)") == "acked"
     assert cancel.end() == (1 if commits else 2)
-    assert stage.places() == NONE
+    assert stage.job_states() == NONE
 
 
 def test_claim_skips_a_parent_that_is_gaining_a_child(stage):
@@ -290,20 +290,20 @@ def test_claim_skips_a_parent_that_is_gaining_a_child(stage):
     ("step", "result", "left", "cancelled"), [("ack(3, 1)", "acked", 3, 5), (CLAIM, 4, 2, 6)]
 )
 def test_a_tree_that_is_being_cancelled_starts_no_more_work(stage, step, result, left, cancelled):
-    stage.say(*children_running, CHILD, CHILD, CHILD)
+    stage.select(*children_running, CHILD, CHILD, CHILD)
     holder, cancelling = stage.session(), stage.session()
     with holder.transaction():
         assert run_step(holder, step) == result
         cancel = Call(cancelling, "select cancel_tree(1)")
         wait_for_lock(stage.conn, cancelling.info.backend_pid)
         # cancel_tree releases its locks five times a second, so a single claim may succeed.
-        assert None in [stage.say(CLAIM) for _ in range(left)]
+        assert None in [stage.select(CLAIM) for _ in range(left)]
     assert cancel.end() == cancelled
-    assert stage.places() == NONE
+    assert stage.job_states() == NONE
 
 
 def test_cancel_tree_respects_lock_timeout(stage):
-    stage.say(*children_running)
+    stage.select(*children_running)
     holder, cancelling = stage.session(), stage.session()
     cancelling.execute("set lock_timeout = '300ms'")
     with holder.transaction():
@@ -316,7 +316,7 @@ def test_cancel_tree_respects_lock_timeout(stage):
 
 def test_cancels_in_opposite_orders_report_a_deadlock(stage):
     """The lock retries in cancel must not hide a deadlock from the server."""
-    stage.say(ENQUEUE, ENQUEUE)
+    stage.select(ENQUEUE, ENQUEUE)
     one, other = stage.session(), stage.session()
     for conn, job_id in ((one, 1), (other, 2)):
         conn.execute("begin")

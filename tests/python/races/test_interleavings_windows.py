@@ -118,10 +118,10 @@ def test_within_a_window_and_at_its_end(stage, race):
 
 def test_concurrent_sweeps_purge_disjoint_windows(stage):
     """A sweep also does not wait for another that is deleting old watermarks."""
-    stage.say(*(f"enqueue('q', dedup_key => '{key}', dedup_for => '1 hour')" for key in "abc"))
-    stage.say("count(*) from claim('q', 'w', 3)", "count(*) from ack_many('{1,2,3}', '{1,1,1}')")
+    stage.select(*(f"enqueue('q', dedup_key => '{key}', dedup_for => '1 hour')" for key in "abc"))
+    stage.select("count(*) from claim('q', 'w', 3)", "count(*) from ack_many('{1,2,3}', '{1,1,1}')")
     one = late("count from sweep(1) where task = 'purged'")
-    assert stage.say(one) == 1
+    assert stage.select(one) == 1
     stage.conn.execute("update mark set made_at = made_at - interval '1 hour'")
     stage.race(Race([], one, late(PURGED), 1, NONE))
-    assert stage.say(KEYS) == 0
+    assert stage.select(KEYS) == 0

@@ -58,7 +58,7 @@ CHILD = "enqueue('q', parent_id => 1)"
     ],
 )
 def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):
-    stage.say(*given)
+    stage.select(*given)
     conn = stage.session(step)
     with conn.transaction():
         row = conn.execute("select txid_current() & 4294967295").fetchone()
@@ -68,7 +68,7 @@ def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):
 
 def test_ack_that_requeues_a_parent_registers_a_producer(stage):
     """The child is locked, so the ack requeues the parent instead of parking it."""
-    stage.say(ENQUEUE, CLAIM, CHILD)
+    stage.select(ENQUEUE, CLAIM, CHILD)
     other, conn = stage.session(), stage.session()
     with other.transaction(), conn.transaction():
         other.execute("select from job where id = 2 for update")
@@ -82,6 +82,6 @@ def test_producer_horizon_does_not_pass_the_current_time_bucket(stage):
     producer = stage.session()
     with producer.transaction():
         run_step(producer, ENQUEUE)
-        began = stage.say("_time_bucket(_now())")
-        wait_until(lambda: stage.say("_time_bucket(_now())") != began)
-        assert stage.say("_producer_horizon((1 << 16) + 32768, _now()) <= _now()")
+        began = stage.select("_time_bucket(_now())")
+        wait_until(lambda: stage.select("_time_bucket(_now())") != began)
+        assert stage.select("_producer_horizon((1 << 16) + 32768, _now()) <= _now()")

@@ -3,20 +3,9 @@
 import psycopg
 import pytest
 
-from harness.arguments import ODD, calls
+from harness.arguments import calls
 
 DOCUMENTED = {"JQ001", "JQ002", "JQ003", "JQ004", "JQ005", "JQ006", "JQ007", "22023"}
-
-
-for _element in ("text", "integer", "bigint", "interval", "timestamptz", "jsonb"):
-    ODD[f"{_element}[]"] = [
-        "'{}'",
-        "'{null,null}'",
-        "'{{null,null}}'",
-        f"array[{ODD[_element][0]}, {ODD[_element][1]}]",
-        f"array[{ODD[_element][0]}]",
-        f"array[{ODD[_element][-1]}, {ODD[_element][-2]}]",
-    ]
 
 
 def test_edge_case_arguments(conn, record_property):

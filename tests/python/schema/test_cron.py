@@ -2,11 +2,19 @@
 
 from datetime import UTC, datetime
 
-from harness.oracles.cron import Case, ask, by_cronsim, compare, drawn, first, walked
+from harness.oracles.cron import (
+    Case,
+    by_cronsim,
+    by_database,
+    by_minute_search,
+    compare,
+    first,
+    random_cases,
+)
 
 
 def test_agrees_with_cronsim_and_croniter(conn):
-    found = compare(conn, drawn(seed=7, count=1500))
+    found = compare(conn, random_cases(seed=7, count=1500))
     assert not found.faults, "\n".join(found.faults)
     assert found.same["cronsim"] > 1400
     assert found.same["croniter"] > 1200
@@ -20,7 +28,7 @@ def test_detects_ticks_that_are_an_hour_late(conn):
         " returns timestamptz language sql stable"
         " return _cron_next_in_zone(times, timezone, after) + interval '1 hour'"
     )
-    found = compare(conn, drawn(seed=7, count=50))
+    found = compare(conn, random_cases(seed=7, count=50))
     assert len(found.faults) > 50
 
 
@@ -30,6 +38,6 @@ def test_brute_force_oracle(conn):
         Case(cron, "Europe/Berlin", datetime(2024, 3, 30, 12, tzinfo=UTC))
         for cron in ("30 2 * * *", "0 * * * *", "*/7 5 31 3 0", "15 2,4 * * sun")
     ]
-    for case, ours in zip(cases, ask(conn, cases), strict=True):
+    for case, ours in zip(cases, by_database(conn, cases), strict=True):
         assert ours is not None
-        assert walked(case, ours) == first(by_cronsim(case)) == ours
+        assert by_minute_search(case, ours) == first(by_cronsim(case)) == ours

@@ -267,4 +267,6 @@ def test_bad_layout_is_caught(old: str, new: str, message: str) -> None:
 )
 def test_bad_function_is_caught(old: str, new: str, message: str) -> None:
     assert old in GOOD
-    assert any(message in problem for problem in function_problems(GOOD.replace(old, new, 1), "greet"))
+    assert any(
+        message in problem for problem in function_problems(GOOD.replace(old, new, 1), "greet")
+    )

@@ -20,7 +20,7 @@ from pgq_sql import (
     Snooze,
 )
 from support.sql import scalar
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 STATES = "select job_id, state, last_error from pgq_sql.all_jobs order by job_id"
 DONE = "select job_id, result from pgq_sql.done_jobs order by job_id"
@@ -111,9 +111,9 @@ def test_lost_lease_cancels_handler(database, conn):
             raise
 
     async def act(worker):
-        assert await asyncio.to_thread(began.wait, PATIENCE)
+        assert await asyncio.to_thread(began.wait, WAIT_TIMEOUT)
         conn.execute("select pgq_sql.cancel(1)")
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(WAIT_TIMEOUT):
             while not events:
                 await asyncio.sleep(0.01)
         worker.stop()
@@ -141,7 +141,7 @@ class TestStop:
             await asyncio.sleep(0.2)
 
         async def act(worker):
-            await asyncio.wait_for(began.wait(), PATIENCE)
+            await asyncio.wait_for(began.wait(), WAIT_TIMEOUT)
             worker.stop()
 
         report = work(database, handle, [1, 2, 3], act, concurrency=1)
@@ -168,7 +168,7 @@ class TestStop:
                 await client.enqueue("q")
                 worker = AsyncWorker(client, {"q": handle}, drain_timeout=timedelta(seconds=0.1))
                 running = asyncio.create_task(worker.run())
-                await asyncio.wait_for(began.wait(), PATIENCE)
+                await asyncio.wait_for(began.wait(), WAIT_TIMEOUT)
                 if how == "cancel":
                     running.cancel()
                 else:
@@ -195,7 +195,7 @@ class TestStop:
                 await client.create_queue("q")
                 await client.enqueue("q")
                 worker = AsyncWorker(client, {"q": handle})
-                return await asyncio.wait_for(worker.run(signals=True), PATIENCE)
+                return await asyncio.wait_for(worker.run(signals=True), WAIT_TIMEOUT)
 
         assert asyncio.run(main()).acked == 1
 
@@ -218,7 +218,7 @@ def test_signal_wakes_idle_loop(tmp_path):
         assert b"database unavailable" in stderr.readline()  # the signal handlers are installed
         running.send_signal(signal.SIGTERM)
         try:
-            assert running.wait(PATIENCE) == 0
+            assert running.wait(WAIT_TIMEOUT) == 0
         finally:
             running.kill()
 

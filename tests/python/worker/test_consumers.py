@@ -25,7 +25,7 @@ from pgq_sql.worker._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
 from support.consumers import EFFECTS, ERRORS, run_async
 from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE, Gate, Record, running, steal
+from support.workers import WAIT_TIMEOUT, Gate, Record, running, steal
 
 QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 STATES = "select job_id, state from pgq_sql.all_jobs order by job_id"
@@ -101,7 +101,7 @@ class TestLimit:
             assert len(slow.jobs) == 2
             assert client.queue_stats("q").running == 2
             slow.open.set()
-            wait_until(lambda: worker.report.acked == 30, PATIENCE)
+            wait_until(lambda: worker.report.acked == 30, WAIT_TIMEOUT)
 
 
 class TestDeadLetterOn:
@@ -281,16 +281,16 @@ class TestBatches:
 
         def handle(batch):
             started.set()
-            assert gate.wait(PATIENCE)
+            assert gate.wait(WAIT_TIMEOUT)
 
         client.enqueue_many("q", list(range(40)))
         worker = Worker(client, {"q": BatchConsumer(handle, size=10)}, concurrency=1)
         with running(worker) as future:
-            assert started.wait(PATIENCE)
+            assert started.wait(WAIT_TIMEOUT)
             worker.stop()
-            wait_until(lambda: worker.report.claimed - worker.report.released <= 10, PATIENCE)
+            wait_until(lambda: worker.report.claimed - worker.report.released <= 10, WAIT_TIMEOUT)
             gate.set()
-            report = future.result(PATIENCE)
+            report = future.result(WAIT_TIMEOUT)
         assert report.acked == 10
         assert report.left == 0
         assert client.queue_stats("q").ready == 30

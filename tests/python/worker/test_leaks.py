@@ -15,7 +15,7 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._dispatcher import Dispatcher
-from support.resources import PATIENCE, files, threads
+from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import wait_until
 from support.workers import listening, messages, running
 
@@ -29,7 +29,7 @@ def no_leaks():
     gc.disable()
     try:
         yield
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + WAIT_TIMEOUT
         # A thread that was not joined keeps its files until it exits.
         while (left := opened(before)) or threads():
             assert time.monotonic() < deadline, f"left: {threads()}, {left}"
@@ -61,7 +61,7 @@ def in_threads(dsn, handler, act=None, **options):
         return worker.report
 
 
-def in_loop(dsn, handler, act=None, timeout=PATIENCE, **options):
+def in_loop(dsn, handler, act=None, timeout=WAIT_TIMEOUT, **options):
     """Like `in_threads`, for an AsyncWorker. Also checks that no task is left."""
 
     async def main():
@@ -74,14 +74,14 @@ def in_loop(dsn, handler, act=None, timeout=PATIENCE, **options):
                 await act(worker, task)
                 worker.stop()
                 with suppress(asyncio.CancelledError):
-                    await asyncio.wait_for(task, PATIENCE)
+                    await asyncio.wait_for(task, WAIT_TIMEOUT)
             await until(lambda: asyncio.all_tasks() == {asyncio.current_task()}, timeout)
         return worker.report
 
     return asyncio.run(main())
 
 
-async def until(condition, timeout=PATIENCE):
+async def until(condition, timeout=WAIT_TIMEOUT):
     async with asyncio.timeout(timeout):
         while not condition():
             await asyncio.sleep(0.005)
@@ -98,7 +98,7 @@ class TestThreads:
 
     def test_stop_while_listening(self, queue, conn):
         def act(worker):
-            wait_until(lambda: worker.report.acked == 20 and listening(conn), PATIENCE)
+            wait_until(lambda: worker.report.acked == 20 and listening(conn), WAIT_TIMEOUT)
 
         with no_leaks():
             in_threads(queue, lambda _: None, act)
@@ -119,10 +119,10 @@ class TestThreads:
         def handle(job):
             with suppress(Exception), job.transaction():
                 began.set()
-                late.wait(PATIENCE)
+                late.wait(WAIT_TIMEOUT)
 
         def act(worker):
-            began.wait(PATIENCE)
+            began.wait(WAIT_TIMEOUT)
             worker.stop(now=how == "at once")
 
         handlers = {f"pgq-handler-{number}" for number in range(1, 5)}
@@ -130,14 +130,14 @@ class TestThreads:
             try:
                 report = in_threads(queue, handle, act, drain_timeout=timedelta(seconds=0.05))
                 assert (report.left if how == "at once" else report.released) > 0
-                wait_until(lambda: set(threads()) <= handlers, PATIENCE)
+                wait_until(lambda: set(threads()) <= handlers, WAIT_TIMEOUT)
                 assert threads()
             finally:
                 late.set()
 
     def test_database_unavailable_at_start(self, tmp_path, caplog):
         def act(worker):
-            wait_until(lambda: caplog.records, PATIENCE)
+            wait_until(lambda: caplog.records, WAIT_TIMEOUT)
 
         with no_leaks():
             in_threads(f"host={tmp_path}", lambda _: None, act)
@@ -149,15 +149,15 @@ class TestThreads:
 
         def handle(job):
             started.append(job.job_id)
-            gate.wait(PATIENCE)
+            gate.wait(WAIT_TIMEOUT)
 
         def act(_):
             # Occupy every thread, so that no job is acked before the outage.
-            wait_until(lambda: len(started) == 4, PATIENCE)
+            wait_until(lambda: len(started) == 4, WAIT_TIMEOUT)
             proxy.refuse()
             assert proxy.cut() > 0
             gate.set()
-            wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
+            wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
 
         with no_leaks():
             report = in_threads(proxy.dsn, handle, act, drain_timeout=timedelta(seconds=0.5))
@@ -170,10 +170,10 @@ class TestThreads:
 
         def handle(job):
             started.append(job.job_id)
-            gate.wait(PATIENCE)
+            gate.wait(WAIT_TIMEOUT)
 
         def act(worker):
-            wait_until(lambda: started, PATIENCE)
+            wait_until(lambda: started, WAIT_TIMEOUT)
             proxy.blackhole_all()
             worker.stop(now=True)
 
@@ -200,7 +200,7 @@ class TestThreads:
         seen = set()
         for _ in range(runs):
             in_threads(queue, lambda _: None)
-            wait_until(lambda: not threads(), PATIENCE)
+            wait_until(lambda: not threads(), WAIT_TIMEOUT)
             seen.add((len(files()), threading.active_count()))
         assert len(seen) == 1, seen
 
@@ -209,11 +209,11 @@ class TestThreads:
         with no_leaks(), ThreadPoolExecutor(count) as pool, Client(queue) as client:
             workers = [Worker(client, {"q": lambda _: None}, concurrency=1) for _ in range(count)]
             futures = [pool.submit(worker.run) for worker in workers]
-            wait_until(lambda: sum(one.report.acked for one in workers) == 20, PATIENCE)
+            wait_until(lambda: sum(one.report.acked for one in workers) == 20, WAIT_TIMEOUT)
             for worker in workers:
                 worker.stop()
             for future in futures:
-                future.result(PATIENCE)
+                future.result(WAIT_TIMEOUT)
 
 
 class TestCoroutines:
@@ -268,7 +268,7 @@ class TestCoroutines:
                 task = asyncio.create_task(worker.run())
                 await until(lambda: len(started) == 3)
                 worker.stop()
-                await asyncio.wait_for(task, PATIENCE)
+                await asyncio.wait_for(task, WAIT_TIMEOUT)
                 late.set()
                 await until(lambda: asyncio.all_tasks() == {asyncio.current_task()})
 
@@ -320,7 +320,7 @@ class TestCoroutines:
             loop = asyncio.get_running_loop()
             with ThreadPoolExecutor(1) as executor:
                 loop.set_default_executor(executor)
-                busy = loop.run_in_executor(None, free.wait, PATIENCE)
+                busy = loop.run_in_executor(None, free.wait, WAIT_TIMEOUT)
                 async with AsyncClient(queue) as client:
                     worker = AsyncWorker(client, {"q": handle})
                     task = asyncio.create_task(worker.run())

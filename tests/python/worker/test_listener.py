@@ -12,7 +12,7 @@ from pgq_sql.worker import _listener
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
 from support.servers import install, wait_until
-from support.workers import NEVER, PATIENCE, Record, listening, messages, running
+from support.workers import NEVER, WAIT_TIMEOUT, Record, listening, messages, running
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def elsewhere(server, template):
 
 
 def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, caplog):
-    monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
+    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.1)
     monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
     lock_counts = []
     record = Record()
@@ -45,7 +45,7 @@ def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, capl
         with running(worker):
             client.enqueue_many("q", [1, 2, 3])
             record.wait(3)
-            wait_until(lambda: len(lock_counts) > 3, PATIENCE)
+            wait_until(lambda: len(lock_counts) > 3, WAIT_TIMEOUT)
     # No idle lock was held at any reconnect.
     assert set(lock_counts) == {0}
     assert messages(caplog.records, logging.WARNING) == [
@@ -55,28 +55,28 @@ def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, capl
 
 
 def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypatch, caplog):
-    monkeypatch.setattr(_listener, "HEARS_WITHIN", 0.1)
+    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.1)
     monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
     record = Record()
     worker = Worker(
         client, {"q": record}, poll_interval=timedelta(seconds=NEVER), listener_dsn=elsewhere
     )
     with running(worker):
-        wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
+        wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
         monkeypatch.setattr(worker, "_listener_dsn", database)
         # Give the next probe enough time on a loaded machine.
-        monkeypatch.setattr(_listener, "HEARS_WITHIN", PATIENCE)
-        wait_until(lambda: listening(conn), PATIENCE)
+        monkeypatch.setattr(_listener, "PROBE_TIMEOUT", WAIT_TIMEOUT)
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         client.enqueue("q")
         record.wait(1)
 
 
 def test_stops_during_probe(client, elsewhere, monkeypatch):
-    monkeypatch.setattr(_listener, "HEARS_WITHIN", NEVER)
+    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", NEVER)
     probing = "select from pg_stat_activity where query like 'listen %trial%' and state = 'idle'"
     worker = Worker(client, {"q": Record()}, listener_dsn=elsewhere)
     with psycopg.connect(elsewhere, autocommit=True) as conn, running(worker):
-        wait_until(lambda: conn.execute(probing).fetchall(), PATIENCE)
+        wait_until(lambda: conn.execute(probing).fetchall(), WAIT_TIMEOUT)
     assert "pgq-listener" not in {thread.name for thread in threading.enumerate()}
 
 
@@ -102,7 +102,7 @@ def test_standby_rejects_listen(request, caplog):
             with running(worker):
                 client.enqueue("q")
                 record.wait(1)
-                wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
+                wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
     assert messages(caplog.records, logging.WARNING) == [
         "cannot listen, falling back to polling: ReadOnlySqlTransaction:"
         " cannot execute LISTEN during recovery"

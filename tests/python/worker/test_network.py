@@ -9,7 +9,15 @@ from datetime import timedelta
 import pytest
 
 from harness.load.retrying import Retrying
-from support.proxied_worker import PATIENCE, Work, all_done, async_in_lab, at_work, both, effects
+from support.proxied_worker import (
+    WAIT_TIMEOUT,
+    Work,
+    all_done,
+    async_in_lab,
+    both,
+    effects,
+    running_worker,
+)
 from support.servers import wait_until
 from support.workers import NEVER, SECOND, listening, messages
 
@@ -23,12 +31,14 @@ class TestCut:
     @cuts
     def test_while_idle(self, client, conn, proxy, kind, reset):
         work = Work()
-        with at_work(kind, proxy.dsn, work, poll_interval=timedelta(seconds=NEVER)) as worker:
+        with running_worker(
+            kind, proxy.dsn, work, poll_interval=timedelta(seconds=NEVER)
+        ) as worker:
             for count in range(1, 3):
-                wait_until(lambda: listening(conn), PATIENCE)
+                wait_until(lambda: listening(conn), WAIT_TIMEOUT)
                 before = listening(conn)
                 assert proxy.cut(reset=reset) >= 2
-                wait_until(lambda: listening(conn) not in ([], before), PATIENCE)  # noqa: B023
+                wait_until(lambda: listening(conn) not in ([], before), WAIT_TIMEOUT)  # noqa: B023
                 client.enqueue("q")
                 work.wait(count)
             worker.wait(acked=2)
@@ -40,7 +50,7 @@ class TestCut:
         work = Work()
         work.go.clear()
         client.enqueue_many("q", list(range(4)))
-        with at_work(kind, proxy.dsn, work) as worker:
+        with running_worker(kind, proxy.dsn, work) as worker:
             work.wait(4)
             proxy.cut(reset=reset)
             work.go.set()
@@ -49,17 +59,17 @@ class TestCut:
         assert set(work.runs.values()) == {1}
 
     @async_in_lab
-    @pytest.mark.parametrize("carried_out", [True, False])
-    def test_renewals_in_flight(self, client, proxy, kind, carried_out):
+    @pytest.mark.parametrize("executed", [True, False])
+    def test_renewals_in_flight(self, client, proxy, kind, executed):
         """A lease outlives renewals that fail."""
         work = Work()
         work.go.clear()
         client.enqueue_many("q", list(range(4)), visibility_timeout=3 * SECOND)
-        with at_work(kind, proxy.dsn, work) as worker:
+        with running_worker(kind, proxy.dsn, work) as worker:
             work.wait(4)
             for _ in range(2):
-                proxy.trap("heartbeat_many", carried_out=carried_out).wait()
-            wait_until(lambda: proxy.count("heartbeat_many") > 2, PATIENCE)
+                proxy.trap("heartbeat_many", executed=executed).wait()
+            wait_until(lambda: proxy.count("heartbeat_many") > 2, WAIT_TIMEOUT)
             work.go.set()
             worker.wait(acked=4)
         assert (worker.report.claimed, worker.report.lost) == (4, 0)
@@ -68,30 +78,30 @@ class TestCut:
 
     @async_in_lab
     @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
-    @pytest.mark.parametrize("carried_out", [True, False])
-    def test_a_claim_in_flight(self, client, conn, proxy, kind, then, carried_out):
+    @pytest.mark.parametrize("executed", [True, False])
+    def test_a_claim_in_flight(self, client, conn, proxy, kind, then, executed):
         """If the response to a claim is lost, its jobs run after their leases expire."""
         work = Work()
         client.enqueue_many("q", list(range(10)), visibility_timeout=SECOND)
-        trap = proxy.trap(".claim(", carried_out=carried_out, then=then)
-        with at_work(kind, proxy.dsn, work, concurrency=4) as worker:
+        trap = proxy.trap(".claim(", executed=executed, then=then)
+        with running_worker(kind, proxy.dsn, work, concurrency=4) as worker:
             trap.wait()
             all_done(conn)
             worker.wait(acked=10)
         assert worker.report.lost == 0
         assert set(work.runs.values()) == {1}
         attempts = Counter(job.attempt for job in work.jobs)
-        assert attempts == ({1: 6, 2: 4} if carried_out else {1: 10})
+        assert attempts == ({1: 6, 2: 4} if executed else {1: 10})
 
     @async_in_lab
     @pytest.mark.parametrize("then", ["reset", pytest.param("end", marks=pytest.mark.slow)])
-    @pytest.mark.parametrize("carried_out", [True, False])
-    def test_an_ack_in_flight(self, client, conn, proxy, kind, then, carried_out):
+    @pytest.mark.parametrize("executed", [True, False])
+    def test_an_ack_in_flight(self, client, conn, proxy, kind, then, executed):
         """The ack is resent and counted once, whether or not the first was committed."""
         work = Work()
         client.enqueue_many("q", list(range(4)))
-        trap = proxy.trap("ack_many", carried_out=carried_out, then=then, times=2)
-        with at_work(kind, proxy.dsn, work, concurrency=4) as worker:
+        trap = proxy.trap("ack_many", executed=executed, then=then, times=2)
+        with running_worker(kind, proxy.dsn, work, concurrency=4) as worker:
             trap.wait()
             trap.wait()
             worker.wait(acked=4)
@@ -108,11 +118,11 @@ class TestRefused:
         client.enqueue("q")
         dsn = proxy.dsn
         proxy.refuse()
-        with at_work(kind, dsn, work) as worker:
-            wait_until(lambda: len(messages(caplog.records, logging.DEBUG)) >= 4, PATIENCE)
+        with running_worker(kind, dsn, work) as worker:
+            wait_until(lambda: len(messages(caplog.records, logging.DEBUG)) >= 4, WAIT_TIMEOUT)
             proxy.accept()
             worker.wait(acked=1)
-            wait_until(lambda: outage_logs(caplog) == (1, 1), PATIENCE)
+            wait_until(lambda: outage_logs(caplog) == (1, 1), WAIT_TIMEOUT)
         assert set(work.runs.values()) == {1}
         assert outage_logs(caplog) == (1, 1)
 
@@ -123,7 +133,7 @@ class TestRefused:
         work = Work()
         work.go.clear()
         client.enqueue_many("q", list(range(2)), visibility_timeout=10 * SECOND)
-        with at_work(kind, proxy.dsn, work, poll_interval=timedelta(seconds=0.05)) as worker:
+        with running_worker(kind, proxy.dsn, work, poll_interval=timedelta(seconds=0.05)) as worker:
             work.wait(2)
             for outages in range(1, 3):
                 caplog.clear()
@@ -138,7 +148,7 @@ class TestRefused:
                     assert not messages(caplog.records, logging.INFO)
                     threading.Event().wait(0.01)
                 proxy.accept()
-                wait_until(lambda: messages(caplog.records, logging.INFO), PATIENCE)
+                wait_until(lambda: messages(caplog.records, logging.INFO), WAIT_TIMEOUT)
                 assert outage_logs(caplog) == (1, 1), f"outage {outages}"
             work.go.set()
             worker.wait(acked=2)
@@ -165,7 +175,7 @@ def test_high_latency(client, conn, proxy, kind):
     proxy.delays = 0.2, 0.2
     work = Work(transaction=True)
     client.enqueue_many("q", list(range(20)))
-    with at_work(kind, proxy.dsn, work, concurrency=10) as worker:
+    with running_worker(kind, proxy.dsn, work, concurrency=10) as worker:
         worker.wait(acked=20)
     assert (worker.report.claimed, worker.report.lost) == (20, 0)
     assert set(work.runs.values()) == {1}
@@ -183,7 +193,7 @@ def test_random_faults(client, conn, proxy, kind, seed):
     client.enqueue_many("q", list(range(count)), visibility_timeout=2 * SECOND, max_attempts=1000)
     work = Work(transaction=True)
     statements = (".claim(", "ack_many", "heartbeat_many", "COMMIT", "BEGIN", "require_lease")
-    with at_work(kind, proxy.dsn, work, concurrency=8, prefetch=8) as worker:
+    with running_worker(kind, proxy.dsn, work, concurrency=8, prefetch=8) as worker:
         for _ in range(60):
             match rng.randrange(5):
                 case 0:
@@ -194,7 +204,7 @@ def test_random_faults(client, conn, proxy, kind, seed):
                 case 2 | 3:
                     proxy.trap(
                         rng.choice(statements),
-                        carried_out=rng.random() < 0.7,
+                        executed=rng.random() < 0.7,
                         then=rng.choice(["reset", "end"]),
                     )
                 case 4:

@@ -15,13 +15,21 @@ from pgq_sql import (
     Retry,
     Snooze,
 )
-from support.proxied_worker import PATIENCE, Work, all_done, async_in_lab, at_work, both, effects
+from support.proxied_worker import (
+    WAIT_TIMEOUT,
+    Work,
+    all_done,
+    async_in_lab,
+    both,
+    effects,
+    running_worker,
+)
 from support.servers import wait_until
 from support.workers import SECOND, states
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND, "max_attempts": 3}
 
-either_way = pytest.mark.parametrize("carried_out", [True, False])
+either_way = pytest.mark.parametrize("executed", [True, False])
 
 
 def raise_on_first_attempt(error):
@@ -38,12 +46,12 @@ class TestSettlements:
     @async_in_lab
     @either_way
     @pytest.mark.parametrize("error", [ValueError(), Retry()], ids=["error", "Retry"])
-    def test_retry(self, client, conn, proxy, kind, error, carried_out):
+    def test_retry(self, client, conn, proxy, kind, error, executed):
         """A resent retry uses only one attempt."""
         client.enqueue("q")
-        trap = proxy.trap("retry_many", carried_out=carried_out)
+        trap = proxy.trap("retry_many", executed=executed)
         work = Work(act=raise_on_first_attempt(error))
-        with at_work(kind, proxy.dsn, work) as worker:
+        with running_worker(kind, proxy.dsn, work) as worker:
             trap.wait()
             worker.wait(acked=1)
         assert [job.attempt for job in work.jobs] == [1, 2]
@@ -53,11 +61,13 @@ class TestSettlements:
 
     @async_in_lab
     @either_way
-    def test_last_retry(self, client, conn, proxy, kind, carried_out):
+    def test_last_retry(self, client, conn, proxy, kind, executed):
         """A resent retry on the last attempt counts as dead."""
         client.enqueue("q", max_attempts=1)
-        trap = proxy.trap("retry_many", carried_out=carried_out)
-        with at_work(kind, proxy.dsn, Work(act=raise_on_first_attempt(ValueError("no")))) as worker:
+        trap = proxy.trap("retry_many", executed=executed)
+        with running_worker(
+            kind, proxy.dsn, Work(act=raise_on_first_attempt(ValueError("no")))
+        ) as worker:
             trap.wait()
             worker.wait(dead=1)
         report = worker.report
@@ -68,10 +78,12 @@ class TestSettlements:
 
     @async_in_lab
     @either_way
-    def test_dead_letter(self, client, conn, proxy, kind, carried_out):
+    def test_dead_letter(self, client, conn, proxy, kind, executed):
         client.enqueue("q")
-        trap = proxy.trap("dead_letter_many", carried_out=carried_out)
-        with at_work(kind, proxy.dsn, Work(act=raise_on_first_attempt(DeadLetter("no")))) as worker:
+        trap = proxy.trap("dead_letter_many", executed=executed)
+        with running_worker(
+            kind, proxy.dsn, Work(act=raise_on_first_attempt(DeadLetter("no")))
+        ) as worker:
             trap.wait()
             worker.wait(dead=1)
         assert (worker.report.claimed, worker.report.lost) == (1, 0)
@@ -80,10 +92,10 @@ class TestSettlements:
 
     @async_in_lab
     @either_way
-    def test_snooze(self, client, conn, proxy, kind, carried_out):
+    def test_snooze(self, client, conn, proxy, kind, executed):
         client.enqueue("q")
-        trap = proxy.trap("release_many", carried_out=carried_out)
-        with at_work(
+        trap = proxy.trap("release_many", executed=executed)
+        with running_worker(
             kind, proxy.dsn, Work(act=raise_on_first_attempt(Snooze(timedelta(hours=1))))
         ) as worker:
             trap.wait()
@@ -99,13 +111,13 @@ class TestTransaction:
     def test_commit_response_lost(self, client, conn, proxy, kind):
         """The job has one effect and does not run again."""
         client.enqueue_many("q", list(range(3)))
-        trap = proxy.trap("COMMIT", carried_out=True, times=3)
+        trap = proxy.trap("COMMIT", executed=True, times=3)
         work = Work(transaction=True)
-        with at_work(kind, proxy.dsn, work) as worker:
+        with running_worker(kind, proxy.dsn, work) as worker:
             for _ in range(3):
                 trap.wait()
             all_done(conn)
-            wait_until(lambda: worker.report.acked + worker.report.lost == 3, PATIENCE)
+            wait_until(lambda: worker.report.acked + worker.report.lost == 3, WAIT_TIMEOUT)
         assert (worker.report.claimed, worker.report.retried) == (3, 0)
         assert set(work.runs.values()) == {1}
         assert sorted(effects(conn).values()) == [1, 1, 1]
@@ -115,9 +127,9 @@ class TestTransaction:
     def test_connection_lost_before_commit(self, client, conn, proxy, kind, text):
         """The effect and the ack are rolled back, and the job runs again."""
         client.enqueue_many("q", list(range(3)))
-        trap = proxy.trap(text, carried_out=False, times=2)
+        trap = proxy.trap(text, executed=False, times=2)
         work = Work(transaction=True)
-        with at_work(kind, proxy.dsn, work) as worker:
+        with running_worker(kind, proxy.dsn, work) as worker:
             trap.wait()
             trap.wait()
             worker.wait(acked=3)
@@ -156,35 +168,35 @@ def produce(kind, dsn, count, **options):
 class TestEnqueue:
     @both
     @either_way
-    def test_without_a_dedup_key(self, conn, proxy, kind, carried_out):
+    def test_without_a_dedup_key(self, conn, proxy, kind, executed):
         """The caller gets a connection error, and the next call reconnects."""
-        proxy.trap(".enqueue(", carried_out=carried_out)
+        proxy.trap(".enqueue(", executed=executed)
         first, second = produce(kind, proxy.dsn, 2)
         assert isinstance(first, psycopg.OperationalError)
         assert isinstance(second, Enqueued)
-        assert len(states(conn)) == (2 if carried_out else 1)
+        assert len(states(conn)) == (2 if executed else 1)
 
     @both
     @either_way
-    def test_with_a_dedup_key(self, conn, proxy, kind, carried_out):
+    def test_with_a_dedup_key(self, conn, proxy, kind, executed):
         """A dedup key makes it safe to repeat the call."""
-        proxy.trap(".enqueue(", carried_out=carried_out)
+        proxy.trap(".enqueue(", executed=executed)
         first, second = produce(kind, proxy.dsn, 2, dedup_key="k")
         assert isinstance(first, psycopg.OperationalError)
         assert isinstance(second, Enqueued)
-        assert second.outcome == ("existing" if carried_out else "inserted")
+        assert second.outcome == ("existing" if executed else "inserted")
         assert len(states(conn)) == 1
 
     @either_way
-    def test_in_the_callers_transaction(self, client, conn, proxy, carried_out):
+    def test_in_the_callers_transaction(self, client, conn, proxy, executed):
         """The application's row and the job commit atomically."""
-        trap = proxy.trap("COMMIT", carried_out=carried_out)
+        trap = proxy.trap("COMMIT", executed=executed)
         with closing(psycopg.connect(proxy.dsn)) as mine:
             mine.execute("insert into effects values (0)")
             client.enqueue("q", conn=mine)
             with pytest.raises(psycopg.OperationalError):
                 mine.commit()
         trap.wait()
-        expected = 1 if carried_out else 0
+        expected = 1 if executed else 0
         assert len(states(conn)) == expected
         assert len(effects(conn)) == expected

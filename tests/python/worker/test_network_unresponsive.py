@@ -16,14 +16,14 @@ from pgq_sql.worker import _listener
 from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._watchdog import Watchdog
 from support.proxied_worker import (
-    PATIENCE,
+    WAIT_TIMEOUT,
     Work,
     all_done,
     async_in_lab,
-    at_work,
     both,
     effects,
     restoring,
+    running_worker,
 )
 from support.servers import wait_until
 from support.workers import NEVER, SECOND, listening, messages
@@ -35,7 +35,7 @@ TCP_TIMEOUTS = {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle
 @pytest.fixture(autouse=True)
 def short_timeouts(monkeypatch, set_call_timeout):
     set_call_timeout(1.0)
-    monkeypatch.setattr(_socket_abort, "CANCEL_PATIENCE", 0.05)
+    monkeypatch.setattr(_socket_abort, "CANCEL_TIMEOUT", 0.05)
 
 
 @pytest.fixture
@@ -49,8 +49,8 @@ def test_connect_times_out_and_is_retried(client, proxy, kind, caplog):
     client.enqueue("q")
     proxy.blackhole_all()
     work = Work()
-    with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
-        wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
+    with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
+        wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
         proxy.restore()
         worker.wait(acked=1)
     assert worker.report.lost == 0
@@ -62,52 +62,54 @@ class TestHalfOpen:
     @async_in_lab
     def test_claim(self, client, proxy, kind, caplog):
         caplog.set_level(logging.INFO, "pgq_sql.worker")
-        trap = proxy.trap(".claim(", carried_out=False, then="blackhole")
+        trap = proxy.trap(".claim(", executed=False, then="blackhole")
         work = Work()
-        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
+        with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
             trap.wait()
             client.enqueue("q")
-            wait_until(lambda: worker.report.acked, PATIENCE)
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
             # The worker logs an outage or, since other connections work, a failed claim.
             logged = [messages(caplog.records, level) for level in (logging.WARNING, logging.ERROR)]
             assert sum(map(len, logged)) == 1
 
     @async_in_lab
-    @pytest.mark.parametrize("carried_out", [True, False])
-    def test_ack(self, client, conn, proxy, kind, carried_out):
-        trap = proxy.trap("ack_many", carried_out=carried_out, then="blackhole")
+    @pytest.mark.parametrize("executed", [True, False])
+    def test_ack(self, client, conn, proxy, kind, executed):
+        trap = proxy.trap("ack_many", executed=executed, then="blackhole")
         work = Work()
         client.enqueue("q")
-        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
+        with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work) as worker, restoring(proxy):
             trap.wait()
-            wait_until(lambda: worker.report.acked, PATIENCE)
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
         all_done(conn)
         assert (worker.report.claimed, worker.report.lost) == (1, 0)
 
     @both
     def test_lease_expires_on_local_clock(self, client, proxy, kind):
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole", times=1000)
+        trap = proxy.trap("heartbeat_many", executed=False, then="blackhole", times=1000)
         work = Work()
         work.go.clear()
         client.enqueue("q", visibility_timeout=SECOND)
-        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work), restoring(proxy):
+        with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work), restoring(proxy):
             trap.wait()
-            wait_until(lambda: work.lost, PATIENCE)
+            wait_until(lambda: work.lost, WAIT_TIMEOUT)
 
     @async_in_lab
     @pytest.mark.usefixtures("no_call_timeout")
     def test_renewal(self, client, proxy, kind):
         """The renewal is aborted and repeated on another connection before the lease expires."""
         client.enqueue_many("q", [1, 2], visibility_timeout=4 * SECOND)
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole")
+        trap = proxy.trap("heartbeat_many", executed=False, then="blackhole")
         work = Work()
         work.go.clear()
         with (
-            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)),
+            running_worker(
+                kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
+            ),
             restoring(proxy),
         ):
             trap.wait()
-            wait_until(lambda: proxy.count("heartbeat_many") > 1 or work.lost, PATIENCE)
+            wait_until(lambda: proxy.count("heartbeat_many") > 1 or work.lost, WAIT_TIMEOUT)
             assert work.lost == []
             work.go.set()
 
@@ -116,17 +118,17 @@ class TestHalfOpen:
         """The worker recovers as soon as new connections work."""
         work = Work()
         with (
-            at_work(
+            running_worker(
                 kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=0.05)
             ) as worker,
             restoring(proxy),
         ):
-            wait_until(lambda: listening(conn), PATIENCE)
+            wait_until(lambda: listening(conn), WAIT_TIMEOUT)
             proxy.blackhole_all()
             client.enqueue("q")
-            wait_until(lambda: messages(caplog.records, logging.WARNING), PATIENCE)
+            wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
             proxy.restore()
-            wait_until(lambda: worker.report.acked, PATIENCE)
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
 
 
 CANCEL_SCRIPT = """\
@@ -134,7 +136,7 @@ import sys, psycopg
 from pgq_sql._db import _socket_abort
 from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._watchdog import Watchdog
-_socket_abort.CANCEL_PATIENCE = 0.2
+_socket_abort.CANCEL_TIMEOUT = 0.2
 conn = psycopg.connect(sys.argv[1], autocommit=True)
 print("connected", flush=True)
 sys.stdin.readline()
@@ -158,7 +160,7 @@ def test_unanswered_cancel_request_does_not_block(proxy):
     try:
         assert process.stdout.readline() == "connected\n"
         proxy.blackhole_all()
-        out, _ = process.communicate("\n", timeout=PATIENCE)
+        out, _ = process.communicate("\n", timeout=WAIT_TIMEOUT)
         assert out == "aborted\n"
     finally:
         process.kill()
@@ -174,12 +176,12 @@ class TestListener:
         monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
         work = Work()
         with (
-            at_work(
+            running_worker(
                 kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=0.1)
             ) as worker,
             restoring(proxy),
         ):
-            wait_until(lambda: listening(conn), PATIENCE)
+            wait_until(lambda: listening(conn), WAIT_TIMEOUT)
             assert proxy.blackhole("wait_begin") == 1
             client.enqueue_many("q", list(range(3)))
             worker.wait(acked=3)
@@ -189,13 +191,15 @@ class TestListener:
         monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
         work = Work()
         with (
-            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=NEVER)),
+            running_worker(
+                kind, proxy.to(**TCP_TIMEOUTS), work, poll_interval=timedelta(seconds=NEVER)
+            ),
             restoring(proxy),
         ):
-            wait_until(lambda: listening(conn), PATIENCE)
+            wait_until(lambda: listening(conn), WAIT_TIMEOUT)
             before = listening(conn)
             assert proxy.blackhole("wait_begin") == 1
-            wait_until(lambda: set(listening(conn)) - set(before), PATIENCE)
+            wait_until(lambda: set(listening(conn)) - set(before), WAIT_TIMEOUT)
 
 
 class TestTransaction:
@@ -204,7 +208,7 @@ class TestTransaction:
     @both
     @pytest.mark.usefixtures("no_call_timeout")
     @pytest.mark.parametrize(
-        ("text", "carried_out"),
+        ("text", "executed"),
         [
             pytest.param("require_lease", False, marks=pytest.mark.slow),
             ("insert into effects", False),
@@ -213,16 +217,16 @@ class TestTransaction:
             ("COMMIT", True),
         ],
     )
-    def test_handler_timeout(self, client, conn, proxy, kind, text, carried_out):
+    def test_handler_timeout(self, client, conn, proxy, kind, text, executed):
         """After the timeout the job runs again, unless its transaction had committed."""
-        done = text == "COMMIT" and carried_out
+        done = text == "COMMIT" and executed
         client.enqueue("q")
-        trap = proxy.trap(text, carried_out=carried_out, then="blackhole")
+        trap = proxy.trap(text, executed=executed, then="blackhole")
         work = Work(transaction=True)
         options = {"timeout": SECOND, "drain_timeout": timedelta(seconds=0.5)}
-        with at_work(kind, proxy.to(**TCP_TIMEOUTS), work, **options), restoring(proxy):
+        with running_worker(kind, proxy.to(**TCP_TIMEOUTS), work, **options), restoring(proxy):
             trap.wait()
-            wait_until(lambda: done or len(work.jobs) > 1, PATIENCE)
+            wait_until(lambda: done or len(work.jobs) > 1, WAIT_TIMEOUT)
             all_done(conn)
         assert len(work.jobs) == (1 if done else 2)
         assert list(effects(conn).values()) == [1]
@@ -238,14 +242,16 @@ class TestTransaction:
     )
     def test_call_timeout(self, client, proxy, kind, text):
         client.enqueue("q")
-        trap = proxy.trap(text, carried_out=False, then="blackhole")
+        trap = proxy.trap(text, executed=False, then="blackhole")
         work = Work(transaction=True)
         with (
-            at_work(kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)),
+            running_worker(
+                kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
+            ),
             restoring(proxy),
         ):
             trap.wait()
-            wait_until(lambda: len(work.jobs) > 1, PATIENCE)
+            wait_until(lambda: len(work.jobs) > 1, WAIT_TIMEOUT)
 
 
 @pytest.mark.usefixtures("client")
@@ -255,31 +261,31 @@ class TestStop:
     @async_in_lab
     @pytest.mark.parametrize("now", [True, False])
     def test_while_a_claim_hangs(self, proxy, kind, now):
-        trap = proxy.trap(".claim(", carried_out=False, then="blackhole", times=1000)
+        trap = proxy.trap(".claim(", executed=False, then="blackhole", times=1000)
         work = Work()
         with (
-            at_work(
+            running_worker(
                 kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
             ) as worker,
             restoring(proxy),
         ):
             trap.wait()
             worker.worker.stop(now=now)
-            wait_until(worker.end.done, PATIENCE)
+            wait_until(worker.end.done, WAIT_TIMEOUT)
 
     @both
     @pytest.mark.usefixtures("no_call_timeout")
     def test_now_aborts_pending_call(self, proxy, kind):
-        trap = proxy.trap(".claim(", carried_out=False, then="blackhole", times=1000)
-        with at_work(kind, proxy.to(**TCP_TIMEOUTS), Work()) as worker, restoring(proxy):
+        trap = proxy.trap(".claim(", executed=False, then="blackhole", times=1000)
+        with running_worker(kind, proxy.to(**TCP_TIMEOUTS), Work()) as worker, restoring(proxy):
             trap.wait()
             worker.worker.stop(now=True)
-            wait_until(worker.end.done, PATIENCE)
+            wait_until(worker.end.done, WAIT_TIMEOUT)
 
     def test_calls_after_shutdown_are_aborted(self, conn):
         """Threads that outlive the worker may still start database calls."""
         watchdog = Watchdog()
-        watchdog.close(PATIENCE)
+        watchdog.close(WAIT_TIMEOUT)
         with pytest.raises(NoResponse), CallTimeout(watchdog).guard(conn):
             conn.execute("select pg_sleep(1)")
 
@@ -287,26 +293,26 @@ class TestStop:
     def test_while_an_ack_hangs(self, client, proxy, kind, set_call_timeout):
         set_call_timeout(0.5)
         client.enqueue("q")
-        trap = proxy.trap("ack_many", carried_out=False, then="blackhole", times=1000)
+        trap = proxy.trap("ack_many", executed=False, then="blackhole", times=1000)
         work = Work()
         with (
-            at_work(
+            running_worker(
                 kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=0.5)
             ) as worker,
             restoring(proxy),
         ):
             trap.wait()
             worker.worker.stop()
-            wait_until(worker.end.done, PATIENCE)
+            wait_until(worker.end.done, WAIT_TIMEOUT)
 
     @async_in_lab
     def test_while_a_renewal_hangs(self, client, proxy, kind):
         client.enqueue("q", visibility_timeout=3 * SECOND)
-        trap = proxy.trap("heartbeat_many", carried_out=False, then="blackhole", times=1000)
+        trap = proxy.trap("heartbeat_many", executed=False, then="blackhole", times=1000)
         work = Work()
         work.go.clear()
         with (
-            at_work(
+            running_worker(
                 kind, proxy.to(**TCP_TIMEOUTS), work, drain_timeout=timedelta(seconds=60)
             ) as worker,
             restoring(proxy),
@@ -314,5 +320,5 @@ class TestStop:
             trap.wait()
             work.go.set()
             worker.worker.stop()
-            wait_until(worker.end.done, PATIENCE)
+            wait_until(worker.end.done, WAIT_TIMEOUT)
         assert worker.report.acked == 1

@@ -17,7 +17,7 @@ from pgq_sql import (
 from support.consumers import EFFECTS, ERRORS, run_async
 from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE, SECOND, Record, running
+from support.workers import SECOND, WAIT_TIMEOUT, Record, running
 
 QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 LIMIT = SECOND
@@ -40,7 +40,7 @@ class TestTimeout:
 
         def handle(job):
             if job.attempt == 1:
-                saw_lost.append(job.lost.wait(PATIENCE))
+                saw_lost.append(job.lost.wait(WAIT_TIMEOUT))
                 # The worker must ignore this.
                 raise DeadLetter("too late")
 
@@ -56,16 +56,16 @@ class TestTimeout:
 
         def handle(job):
             entered(job)
-            assert gate.wait(PATIENCE)
+            assert gate.wait(WAIT_TIMEOUT)
 
         client.enqueue_many("q", [1, 2, 3])
         worker = Worker(client, {"q": Consumer(handle, timeout=LIMIT)}, concurrency=2, prefetch=0)
         with running(worker):
-            wait_until(lambda: worker.report.retried == 2, PATIENCE)
+            wait_until(lambda: worker.report.retried == 2, WAIT_TIMEOUT)
             # The timed-out handlers still occupy both slots.
             assert len(entered.jobs) == 2
             gate.set()
-            wait_until(lambda: worker.report.acked == 3, PATIENCE)
+            wait_until(lambda: worker.report.acked == 3, WAIT_TIMEOUT)
 
     def test_a_coroutine_is_cancelled(self, client, database, conn):
         cancelled = []
@@ -73,7 +73,7 @@ class TestTimeout:
         async def handle(job):
             if job.attempt == 1:
                 try:
-                    await asyncio.sleep(PATIENCE)
+                    await asyncio.sleep(WAIT_TIMEOUT)
                 except asyncio.CancelledError:
                     cancelled.append(job.payload)
                     raise
@@ -93,7 +93,7 @@ class TestTimeout:
     def test_dead_letter_on_timeout_error(self, client):
         client.enqueue("q")
         consumer = Consumer(
-            lambda job: job.lost.wait(PATIENCE),
+            lambda job: job.lost.wait(WAIT_TIMEOUT),
             timeout=timedelta(milliseconds=20),
             dead_letter_on=(TimeoutError,),
         )
@@ -102,7 +102,7 @@ class TestTimeout:
     def test_applies_to_whole_batch(self, client):
         def handle(batch):
             if batch[0].attempt == 1:
-                assert all(job.lost.wait(PATIENCE) for job in batch)
+                assert all(job.lost.wait(WAIT_TIMEOUT) for job in batch)
 
         client.enqueue_many("q", [1, 2, 3])
         consumer = BatchConsumer(handle, timeout=LIMIT)
@@ -120,7 +120,7 @@ class TestTimeout:
                     mine.execute("insert into effects values (%s)", [job.attempt])
                     if job.attempt == 1:
                         if idle:
-                            wait_until(lambda: worker.report.retried >= 1, PATIENCE)
+                            wait_until(lambda: worker.report.retried >= 1, WAIT_TIMEOUT)
                         mine.execute("select pg_sleep(60)")
             except psycopg.OperationalError as error:
                 errors.append(error)
@@ -147,10 +147,10 @@ class TestTimeout:
         client.enqueue("q")
         worker = Worker(client, {"q": handle, "r": quick}, concurrency=2)
         with running(worker):
-            wait_until(lambda: worker.report.lost == 1, PATIENCE)
+            wait_until(lambda: worker.report.lost == 1, WAIT_TIMEOUT)
             client.enqueue("r")
-            wait_until(lambda: worker.report.acked == 1, PATIENCE)
+            wait_until(lambda: worker.report.acked == 1, WAIT_TIMEOUT)
             assert quick.payloads == [{}]
             # The abandoned statements must also have been cancelled on the server.
-            wait_until(lambda: waiting(conn) == 0, PATIENCE)
+            wait_until(lambda: waiting(conn) == 0, WAIT_TIMEOUT)
             conn.execute("rollback")

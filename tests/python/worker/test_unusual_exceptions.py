@@ -4,7 +4,7 @@ from contextlib import suppress
 from datetime import timedelta
 
 from support import unusual_raisers
-from support.proxied_worker import PATIENCE, Work, at_work, both
+from support.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
 from support.servers import wait_until
 from support.unusual_exceptions import HOUR
 
@@ -42,7 +42,7 @@ class CaseHandler(Work):
         return CASES[job.payload].act()
 
 
-def run_cases(client, conn, kind, names, timeout=PATIENCE):
+def run_cases(client, conn, kind, names, timeout=WAIT_TIMEOUT):
     """Run the cases through a worker and return a description of each mismatch."""
     client.enqueue_many("q", list(names))
     work = CaseHandler()
@@ -52,7 +52,7 @@ def run_cases(client, conn, kind, names, timeout=PATIENCE):
         soon = conn.execute(SOON).rowcount
         return not soon and work.done >= set(names)
 
-    with at_work(
+    with running_worker(
         kind, conn.info.dsn, work, concurrency=4, drain_timeout=timedelta(seconds=0.1)
     ) as worker:
         with suppress(AssertionError):

@@ -8,13 +8,13 @@ import time
 import psycopg
 import pytest
 
-from pgq_sql._db._socket_abort import Line
+from pgq_sql._db._socket_abort import AbortableConnection
 from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._wakeup import Bell
 from pgq_sql.worker._watchdog import Watchdog
 from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 LOCKS = "select count(*) from pg_locks where relation = 't'::regclass and pid <> pg_backend_pid()"
 
@@ -23,7 +23,7 @@ LOCKS = "select count(*) from pg_locks where relation = 't'::regclass and pid <>
 def watchdog():
     watchdog = Watchdog()
     yield watchdog
-    watchdog.close(PATIENCE)
+    watchdog.close(WAIT_TIMEOUT)
     assert not any(thread.name == "pgq-watch" for thread in threading.enumerate())
 
 
@@ -40,7 +40,7 @@ class TestWatchdog:
 
         watchdog.add(callback)
         watchdog.wake_by(due)
-        wait_until(lambda: calls, PATIENCE)
+        wait_until(lambda: calls, WAIT_TIMEOUT)
         assert calls[0] >= due
 
     def test_earlier_deadline_wins(self, watchdog):
@@ -53,7 +53,7 @@ class TestWatchdog:
         watchdog.add(callback)
         watchdog.wake_by(time.monotonic() + 1000)
         watchdog.wake_by(time.monotonic())
-        assert woken.wait(PATIENCE)
+        assert woken.wait(WAIT_TIMEOUT)
 
     def test_keeps_earliest_deadline_of_all_callbacks(self, watchdog):
         woken = threading.Event()
@@ -68,7 +68,7 @@ class TestWatchdog:
         watchdog.add(callback)
         watchdog.add(lambda _: math.inf)
         watchdog.wake_by(time.monotonic())
-        assert woken.wait(PATIENCE)
+        assert woken.wait(WAIT_TIMEOUT)
 
 
 class TestCallTimeout:
@@ -84,7 +84,7 @@ class TestCallTimeout:
         assert blocked.closed
         wait_until(
             lambda: scalar(conn, f"select count(*) from pg_stat_activity where pid = {pid}") == 0,
-            PATIENCE,
+            WAIT_TIMEOUT,
         )
 
     def test_timely_calls_are_unaffected(self, watchdog, conn):
@@ -105,20 +105,20 @@ class TestCallTimeout:
 class TestLine:
     def test_cut_after_exit_does_nothing(self, conn):
         """Another thread may have borrowed the connection by then."""
-        with Line(conn) as line:
+        with AbortableConnection(conn) as abortable:
             pass
-        line.cut()
-        assert not line.is_cut
+        abortable.abort()
+        assert not abortable.aborted
         assert scalar(conn, "select 1") == 1
         assert not any(thread.name == "pgq-cut" for thread in threading.enumerate())
 
     def test_cut_ends_an_idle_transaction(self, connect, conn):
         conn.execute("create table t (n integer)")
         mine = connect(autocommit=False)
-        with Line(mine) as line:
+        with AbortableConnection(mine) as abortable:
             mine.execute("insert into t values (1)")
-            line.cut()
-            wait_until(lambda: scalar(conn, LOCKS) == 0, PATIENCE)
+            abortable.abort()
+            wait_until(lambda: scalar(conn, LOCKS) == 0, WAIT_TIMEOUT)
         assert mine.closed
         assert scalar(conn, "select count(*) from t") == 0
 
@@ -138,7 +138,7 @@ class TestBell:
         before = signal.signal(signal.SIGALRM, lambda *_: bell.ring())
         try:
             signal.setitimer(signal.ITIMER_REAL, 0.05)
-            bell.wait(PATIENCE)
+            bell.wait(WAIT_TIMEOUT)
         finally:
             signal.signal(signal.SIGALRM, before)
         assert bell._rings.empty()

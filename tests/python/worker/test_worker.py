@@ -10,7 +10,16 @@ import pytest
 import pgq_sql
 from pgq_sql import Client, Report, Worker
 from support.servers import wait_until
-from support.workers import NEVER, PATIENCE, SECOND, Record, listening, messages, running, states
+from support.workers import (
+    NEVER,
+    SECOND,
+    WAIT_TIMEOUT,
+    Record,
+    listening,
+    messages,
+    running,
+    states,
+)
 
 
 class TestRun:
@@ -53,7 +62,7 @@ class TestRun:
     def test_handlers_run_concurrently(self, client):
         together = threading.Barrier(4)
         client.enqueue_many("q", list(range(4)))
-        worker = Worker(client, {"q": lambda _: together.wait(PATIENCE)}, concurrency=4)
+        worker = Worker(client, {"q": lambda _: together.wait(WAIT_TIMEOUT)}, concurrency=4)
         assert worker.run(until_idle=True).acked == 4
 
     def test_concurrency_limit(self, client):
@@ -165,14 +174,14 @@ class TestFind:
 
         def late():
             started.set()
-            go.wait(PATIENCE)
+            go.wait(WAIT_TIMEOUT)
             return connect()
 
         record = Record()
         worker = Worker(client, {"q": record}, poll_interval=timedelta(seconds=NEVER))
         worker._connect_listener = late
         with running(worker):
-            started.wait(PATIENCE)
+            started.wait(WAIT_TIMEOUT)
             # Wait for an empty poll while the listener is not yet connected.
             wait_until(lambda: worker._dispatcher and worker._dispatcher._pollers["q"].empty)
             client.enqueue("q")

@@ -18,8 +18,8 @@ from pgq_sql.worker._watchdog import Watchdog
 from support.servers import wait_until
 from support.workers import (
     NEVER,
-    PATIENCE,
     SECOND,
+    WAIT_TIMEOUT,
     Gate,
     Record,
     kill,
@@ -48,7 +48,7 @@ class TestLeases:
         worker = Worker(client, {"q": gate}, concurrency=2)
         with running(worker):
             # Four renewals take longer than the original lease.
-            wait_until(renewed, PATIENCE)
+            wait_until(renewed, WAIT_TIMEOUT)
             gate.open.set()
             wait_until(lambda: worker.report.acked)
         assert worker.report == Report(claimed=1, acked=1)
@@ -66,7 +66,7 @@ class TestLeases:
         client.enqueue_many("q", list(range(8)))
         worker = Worker(client, {"q": gate})
         with running(worker):
-            wait_until(lambda: len(calls) >= 3, PATIENCE)
+            wait_until(lambda: len(calls) >= 3, WAIT_TIMEOUT)
             gate.open.set()
         assert set(calls) == {8}
         assert worker.report == Report(claimed=8, acked=8)
@@ -78,7 +78,7 @@ class TestLeases:
         def handle(job):
             if not first:
                 first.append(job)
-                assert job.lost.wait(PATIENCE)
+                assert job.lost.wait(WAIT_TIMEOUT)
                 if fails:
                     raise ValueError("given up")
 
@@ -105,7 +105,7 @@ class TestLeases:
             held = worker._dispatcher._held.values()
             waiting = [job for unit in held for job in unit if job.payload == 2]
             steal(client, waiting[0])
-            assert waiting[0].lost.wait(PATIENCE)
+            assert waiting[0].lost.wait(WAIT_TIMEOUT)
             gate.open.set()
             wait_until(lambda: worker.report.acked == 2)
         # The second job ran once, under its second claim.
@@ -133,9 +133,9 @@ class TestLeases:
             with monkeypatch.context() as outage:
                 outage.setattr(worker._own_client._source, "connection", unreachable)
                 # The local clock detects the expiry.
-                assert gate.jobs[0].lost.wait(PATIENCE)
+                assert gate.jobs[0].lost.wait(WAIT_TIMEOUT)
             gate.open.set()
-            wait_until(lambda: worker.report.acked, PATIENCE)
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
 
 
 class TestSessions:
@@ -149,7 +149,7 @@ class TestSessions:
                 record.wait(step * 80)
                 killed += kill(conn)
             # Jobs whose claim response was lost run after their leases expire.
-            wait_until(lambda: not states(conn), 3 * PATIENCE)
+            wait_until(lambda: not states(conn), 3 * WAIT_TIMEOUT)
         assert killed >= 4
         assert set(record.payloads) == set(range(400))
         assert worker.report.acked + worker.report.lost <= worker.report.claimed
@@ -173,7 +173,7 @@ class TestSessions:
         go = threading.Event()
 
         def late():
-            go.wait(PATIENCE)
+            go.wait(WAIT_TIMEOUT)
             return worker._connect_listener()
 
         with running(worker):
@@ -252,8 +252,8 @@ def test_own_abort_is_not_an_outage(conn, caplog):
     with call_timeout.guard(conn):
         conn.execute("select 1")
         watchdog.abort()
-        wait_until(lambda: all(call.line.is_cut for call in call_timeout._calls))
-    watchdog.close(PATIENCE)
+        wait_until(lambda: all(call.abortable.aborted for call in call_timeout._calls))
+    watchdog.close(WAIT_TIMEOUT)
     with pytest.raises(psycopg.OperationalError) as raised, call_timeout.guard(conn):
         pass
     assert outage.failed("listener", raised.value) < 1

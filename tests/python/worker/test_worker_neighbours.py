@@ -11,7 +11,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
 from pgq_sql.worker._round_trip import RoundTrip
 from support.servers import wait_until
 from support.sql import scalar
-from support.workers import PATIENCE, SECOND, Gate, Record, messages, running
+from support.workers import SECOND, WAIT_TIMEOUT, Gate, Record, messages, running
 
 
 class TestPayloads:
@@ -71,10 +71,10 @@ class TestLocks:
             holder.execute("select from pgq_sql.job where id = %s for update", [held.job_id])
             renewed = "select count(*) from pgq_sql.jobs where lease_until > %s"
             first_expiry = max(job.lease_until for job in gate.jobs)
-            wait_until(lambda: scalar(conn, renewed, first_expiry) >= 7, PATIENCE)
+            wait_until(lambda: scalar(conn, renewed, first_expiry) >= 7, WAIT_TIMEOUT)
             assert [job.payload for job in gate.jobs if job.lost] in ([], [held.payload])
             gate.open.set()
-            wait_until(lambda: worker.report.acked >= 7, PATIENCE)
+            wait_until(lambda: worker.report.acked >= 7, WAIT_TIMEOUT)
             holder.rollback()
         assert len({job.job_id for job in gate.jobs}) == 8
 
@@ -89,9 +89,9 @@ class TestLocks:
                 "select from pgq_sql.job where id = %s for update", [gate.jobs[3].job_id]
             )
             gate.open.set()
-            wait_until(lambda: worker.report.acked == 7, PATIENCE)
+            wait_until(lambda: worker.report.acked == 7, WAIT_TIMEOUT)
             holder.rollback()
-            wait_until(lambda: worker.report.acked + worker.report.lost == 8, PATIENCE)
+            wait_until(lambda: worker.report.acked + worker.report.lost == 8, WAIT_TIMEOUT)
 
     def test_statement_timeout_is_not_an_outage(self, client, database, connect, caplog):
         gate = Gate()
@@ -105,7 +105,7 @@ class TestLocks:
                     "select from pgq_sql.job where id = %s for update", [gate.jobs[0].job_id]
                 )
                 gate.open.set()
-                wait_until(lambda: worker.report.acked == 3, PATIENCE)
+                wait_until(lambda: worker.report.acked == 3, WAIT_TIMEOUT)
                 holder.rollback()
         assert not any("database unavailable" in one.getMessage() for one in caplog.records)
 
@@ -114,7 +114,7 @@ class TestConnections:
     """Handlers take all connections of the client."""
 
     def test_worker_has_its_own_connections(self, client, conn):
-        entered = threading.Barrier(9, timeout=PATIENCE)
+        entered = threading.Barrier(9, timeout=WAIT_TIMEOUT)
         conn.execute("begin")
         conn.execute("select pgq_sql.enqueue('q', '0', dedup_key => 'k', delay => '1 h')")
 
@@ -129,7 +129,7 @@ class TestConnections:
             # Keep the handlers blocked for longer than their leases.
             threading.Event().wait(2.5)
             conn.execute("rollback")
-            wait_until(lambda: worker.report.acked == 8, PATIENCE)
+            wait_until(lambda: worker.report.acked == 8, WAIT_TIMEOUT)
         assert worker.report.lost == 0
 
     def test_worker_bypasses_exhausted_pool(self, client, database):
@@ -157,7 +157,7 @@ class TestQueues:
         record = Record()
         worker = Worker(client, {"q": record, "no": record}, poll_interval=SECOND / 2)
         with running(worker):
-            wait_until(lambda: worker.report.acked == 400, PATIENCE)
+            wait_until(lambda: worker.report.acked == 400, WAIT_TIMEOUT)
         # Acking each job separately would take 400 calls.
         assert sum(size == 1 for size in sizes) < 200
 

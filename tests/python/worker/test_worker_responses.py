@@ -10,8 +10,8 @@ from pgq_sql import Client, Report, Worker
 from pgq_sql.worker._round_trip import RoundTrip
 from support.servers import wait_until
 from support.workers import (
-    PATIENCE,
     SECOND,
+    WAIT_TIMEOUT,
     Gate,
     Record,
     listening,
@@ -50,7 +50,7 @@ class TestRejections:
                 client.revoke_access(user, "worker")
                 gate.open.set()
                 # The worker gives up on this ack, and resumes once access is restored.
-                wait_until(lambda: worker.report.lost, PATIENCE)
+                wait_until(lambda: worker.report.lost, WAIT_TIMEOUT)
                 client.grant_access(user, "worker")
                 client.enqueue("q", {"n": 2})
                 gate.wait(2)
@@ -71,7 +71,7 @@ class TestRejections:
         client.enqueue_many("q", list(range(10)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": Record()}, concurrency=10)
         with running(worker):
-            wait_until(lambda: worker.report.acked == 9 and worker.report.lost == 1, PATIENCE)
+            wait_until(lambda: worker.report.acked == 9 and worker.report.lost == 1, WAIT_TIMEOUT)
 
     def test_frozen_past_its_lease(self, client, monkeypatch):
         """Simulates a suspended process: renewals stop, and the handler later returns."""
@@ -82,13 +82,13 @@ class TestRejections:
         def handle(job):
             jobs.append(job)
             if len(jobs) == 1:
-                taken.wait(PATIENCE)
+                taken.wait(WAIT_TIMEOUT)
 
         client.enqueue("q", max_attempts=5, visibility_timeout=SECOND)
         worker = Worker(client, {"q": handle}, concurrency=2)
         with running(worker):
             # A later claim sweeps the expired lease and gets the job.
-            wait_until(lambda: len(jobs) == 2, PATIENCE)
+            wait_until(lambda: len(jobs) == 2, WAIT_TIMEOUT)
             taken.set()
             wait_until(lambda: worker.report.acked + worker.report.lost == 2)
         assert worker.report == Report(claimed=2, acked=1, lost=1)

@@ -12,7 +12,7 @@ import pytest
 from pgq_sql import Report, Worker
 from pgq_sql.worker._dispatcher import Dispatcher
 from support.servers import wait_until
-from support.workers import PATIENCE, Gate, Record, running, states
+from support.workers import WAIT_TIMEOUT, Gate, Record, running, states
 
 
 @pytest.fixture
@@ -60,7 +60,7 @@ def test_unfinished_jobs_are_released_after_drain_timeout(client, conn):
         gate(job)
         # Keep running after job.lost is set.
         assert job.lost.is_set()
-        late.wait(PATIENCE)
+        late.wait(WAIT_TIMEOUT)
 
     client.enqueue_many("q", list(range(5)))
     worker = Worker(client, {"q": slow}, concurrency=2, drain_timeout=timedelta(seconds=0.1))
@@ -77,16 +77,16 @@ def test_stop_now(client, conn):
 
     def slow(_):
         started.set()
-        late.wait(PATIENCE)
+        late.wait(WAIT_TIMEOUT)
 
     client.enqueue("q")
     worker = Worker(client, {"q": slow})
     with running(worker) as future:
-        started.wait(PATIENCE)
+        started.wait(WAIT_TIMEOUT)
         worker.stop()
         assert not future.done()
         worker.stop(now=True)
-        assert future.result(PATIENCE) == Report(claimed=1, left=1)
+        assert future.result(WAIT_TIMEOUT) == Report(claimed=1, left=1)
     # The job stays claimed, because the worker made no further calls.
     assert states(conn) == [("running", 1)]
     late.set()
@@ -159,7 +159,7 @@ class Process:
         # communicate() would miss output that readline() has buffered.
         out, err = self.stdout.read(), self.stderr.read()
         assert err == ""
-        return self.process.wait(PATIENCE), out.strip()
+        return self.process.wait(WAIT_TIMEOUT), out.strip()
 
     def __enter__(self):
         return self
@@ -190,7 +190,7 @@ def test_second_signal(client, database, conn):
         process.expect("stopping False")
         process.process.send_signal(signal.SIGTERM)
         process.expect("stopping True")
-        assert process.process.wait(PATIENCE) == 0
+        assert process.process.wait(WAIT_TIMEOUT) == 0
         assert process.end() == (0, str(Report(claimed=1, left=1)))
     assert states(conn) == [("running", 1)]
 
@@ -216,7 +216,7 @@ def test_signal_just_before_the_sleep(client, conn, monkeypatch):
     gate.open.set()
     assert signalled == [False, True]
     assert report == Report(claimed=1, left=1)
-    assert took < PATIENCE
+    assert took < WAIT_TIMEOUT
     assert states(conn) == [("running", 1)]
 
 
@@ -225,7 +225,7 @@ def test_killed_worker_loses_nothing(client, database, conn):
     with Process(database) as process:
         process.expect("begun")
         process.process.kill()
-        process.process.wait(PATIENCE)
+        process.process.wait(WAIT_TIMEOUT)
     # Expire the lease instead of waiting for it.
     conn.execute("update pgq_sql.job set lease_until = lease_until - interval '1 hour'")
     record = Record()
@@ -251,5 +251,5 @@ def test_signals_need_the_main_thread(client):
 
     thread = threading.Thread(target=run)
     thread.start()
-    thread.join(PATIENCE)
+    thread.join(WAIT_TIMEOUT)
     assert "main thread" in str(errors[0])

@@ -22,7 +22,7 @@ from pgq_sql import (
 )
 from support.consumers import EFFECTS, run_async
 from support.sql import scalar
-from support.workers import PATIENCE
+from support.workers import WAIT_TIMEOUT
 
 JOBS = "select count(*) from pgq_sql.jobs"
 WRITE = "insert into effects select 1"
@@ -212,7 +212,7 @@ class TestAsync:
 
                 worker = AsyncWorker(mine, {"q": handle}, drain_timeout=timedelta(seconds=0.1))
                 running = asyncio.create_task(worker.run())
-                await asyncio.wait_for(began.wait(), PATIENCE)
+                await asyncio.wait_for(began.wait(), WAIT_TIMEOUT)
                 worker.stop()
                 return await running
 

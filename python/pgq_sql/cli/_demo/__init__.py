@@ -18,7 +18,7 @@ import typer
 from ..._schema import _install
 from ..._schema._releases import BASE
 from ...client import Client
-from .._base import FAILED, AsJson, reaching
+from .._base import FAILED, AsJson, connection_hint
 from .._output import print_json, progress
 from .._parsing import integer
 from ._server import DemoServer, demo_server
@@ -75,7 +75,7 @@ def demo(
     with ExitStack() as stack:
         with progress("PostgreSQL is starting", None, quiet=as_json):
             server = stack.enter_context(demo_server(dsn, data, keep))
-        with reaching(server.dsn):
+        with connection_hint(server.dsn):
             change = _install.migrate(server.dsn)
         with Client(server.dsn) as client:
             figures = _run(client, console, concurrency, standard_library()[:limit])

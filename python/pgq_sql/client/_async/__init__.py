@@ -1,4 +1,4 @@
-"""The clients' methods, for asyncio. `make sync` writes `_sync` from here: edit only this."""
+"""The methods of AsyncClient. `make sync` generates `_sync` from this package."""
 
 from .consume import Consuming
 from .control import Controlling

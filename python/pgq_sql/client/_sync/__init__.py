@@ -1,4 +1,4 @@
-"""The clients' methods, for threads. Written by `make sync` from `_async`: edit there."""
+"""The methods of Client. Generated from `_async` by `make sync`; do not edit."""
 
 from .consume import Consuming
 from .control import Controlling

@@ -14,7 +14,7 @@ from psycopg.rows import tuple_row
 
 from ..._db import _json
 from ..._db._caller_transaction import Joinable, joined
-from ..._db._conninfo import Pool, complete
+from ..._db._conninfo import Pool, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
@@ -55,7 +55,7 @@ class BaseClient:
         self._statements = Statements(schema, _json.checked(dumps) if dumps else _json.dumps)
         self._read_with(loads or _json.loads)
         self._source: Source = (
-            OwnConnections(partial(open_connection, complete(conninfo)), MAX_CONNECTIONS)
+            OwnConnections(partial(open_connection, with_defaults(conninfo)), MAX_CONNECTIONS)
             if conninfo is None or isinstance(conninfo, str)
             else PoolConnections(conninfo)
         )
@@ -71,15 +71,15 @@ class BaseClient:
         clone._read_with(_json.tolerant(self._loads or _json.loads), exact_json=True)
         return clone
 
-    def _twin(self, limit: int) -> Self:
+    def _for_handlers(self, limit: int) -> Self:
         """Return a copy with up to `limit` connections for handlers. A caller's pool is shared."""
         clone = copy.copy(self)
         if isinstance(self._conninfo, str | None):
-            connect = partial(open_connection, complete(self._conninfo))
+            connect = partial(open_connection, with_defaults(self._conninfo))
             clone._source = OwnConnections(connect, limit, blocking=False)
         return clone
 
-    def _apart(self, limit: int, guard: Guard) -> Self:
+    def _for_worker(self, limit: int, guard: Guard) -> Self:
         """Return a copy with up to `limit` connections for a worker's own calls.
 
         The copy never borrows from a caller's pool, and reads undecodable JSON as `Unreadable`.

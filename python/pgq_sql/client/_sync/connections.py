@@ -15,7 +15,7 @@ from typing import Any, Protocol, TypeAlias
 from psycopg import Connection, Cursor
 from psycopg.pq import TransactionStatus
 
-from ..._db._conninfo import Pool, check_pool, complete, lives, pool_conninfo
+from ..._db._conninfo import Pool, check_pool, is_alive, pool_conninfo, with_defaults
 from ...errors import InvalidState
 from .isolation import inspect_session, set_session_default
 
@@ -87,7 +87,7 @@ class OwnConnections:
         self._guard = guard
         self._limit = limit
         self._blocking = blocking
-        self._lent = 0
+        self._in_use = 0
         self._idle: list[Connection[Any]] = []
         self._closed = False
         self._changed = Condition()
@@ -118,8 +118,8 @@ class OwnConnections:
         with self._changed:
             if self._pid != os.getpid():
                 # A forked child must not use the sockets that it shares with its parent.
-                self._idle, self._lent, self._pid = [], 0, os.getpid()
-            while self._lent >= self._limit:
+                self._idle, self._in_use, self._pid = [], 0, os.getpid()
+            while self._in_use >= self._limit:
                 if not self._blocking:
                     raise InvalidState(
                         f"all {self._limit} connections of the handlers are in use",
@@ -131,17 +131,17 @@ class OwnConnections:
                     # A cancelled waiter may have consumed a notification, so wake the next waiter.
                     self._changed.notify()
                     raise
-            self._lent += 1
+            self._in_use += 1
             while self._idle:
                 conn = self._idle.pop()
-                if lives(conn):
+                if is_alive(conn):
                     return conn
                 conn.close()
         return None
 
     def _release(self, conn: Connection[Any] | None) -> None:
         with self._changed:
-            self._lent -= 1
+            self._in_use -= 1
             self._changed.notify()
             if conn is None:
                 return
@@ -162,7 +162,7 @@ class PoolConnections:
     def connection(self) -> Iterator[Connection[Any]]:
         while True:
             with self._pool.connection() as conn:
-                if lives(conn):
+                if is_alive(conn):
                     yield conn
                     return
                 # A server restart breaks all pooled connections. Skip them without failing a call.
@@ -171,7 +171,7 @@ class PoolConnections:
     def connect(self, guard: Guard | None = None) -> OwnConnection:
         # Use the pool's settings, which may list several hosts. The address of a pooled connection
         # would be wrong after a failover.
-        return open_connection(complete(pool_conninfo(self._pool)), guard or nullcontext)
+        return open_connection(with_defaults(pool_conninfo(self._pool)), guard or nullcontext)
 
     def close(self) -> None:
         pass
