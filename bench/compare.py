@@ -103,7 +103,7 @@ def main() -> None:
     parser.add_argument("revisions", nargs="+", help="Git revisions to compare with")
     parser.add_argument("--sessions", type=int, default=12, help="per schema and workload")
     options = parser.parse_args()
-    with Server.embedded() as server:
+    with Server.temporary() as server:
         names = [TREE, *options.revisions]
         servers = {name: replace(server, name=f"compare_{n}") for n, name in enumerate(names)}
         for name, each in servers.items():

@@ -54,7 +54,7 @@ def main() -> int:
         parser.error("no scenario selected; see --list")
     command = f'make bench ARGS="{shlex.join(sys.argv[1:])}"' if sys.argv[1:] else "make bench"
     failed: list[str] = []
-    with Server.embedded() as server:
+    with Server.temporary() as server:
         environment = {
             "schema release": max(ROOT.glob("migrations/releases/[0-9]*")).name,
             "CPUs": str(len(os.sched_getaffinity(0))),

@@ -240,7 +240,7 @@ def main() -> int:
     passed = True
     with ExitStack() as stack:
         old_package = extract_old_package(Path(stack.enter_context(tempfile.TemporaryDirectory())))
-        uri = options.server or stack.enter_context(Server.embedded()).uri
+        uri = options.server or stack.enter_context(Server.temporary()).uri
         server = Server(uri, programs=Path(), name=f"pgq_upgrade_{os.getpid()}")
         print(", ".join(f"{name} {setting}" for name, setting in server.about().items()))
         for run in range(1, options.runs + 1):

@@ -51,7 +51,7 @@ def pgq_server(request: pytest.FixtureRequest) -> Iterator[str]:
     if dsn:
         yield dsn
     elif any(installations()):
-        with _servers.embedded() as dsn:
+        with _servers.temporary() as dsn:
             yield dsn
     elif failure is not None:
         # A skip would hide that pytest-postgresql's server is broken.

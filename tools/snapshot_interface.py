@@ -16,7 +16,6 @@ import psycopg
 
 from interface import Interface, describe
 from pgq_sql._schema import _install
-from pgq_sql.testing._servers import embedded
 
 FOLDER = Path(__file__).resolve().parents[1] / "tests" / "interface"
 
@@ -57,7 +56,7 @@ def main() -> int:
     if path.exists():
         print(f"{path} exists; the snapshot of a release must not change", file=sys.stderr)
         return 1
-    with embedded() as dsn, psycopg.connect(dsn, autocommit=True) as conn:
+    with temporary() as dsn, psycopg.connect(dsn, autocommit=True) as conn:
         release = _install.migrate(dsn).end
         text = render(describe(conn))
     header = (

@@ -34,10 +34,15 @@ def rendered() -> str:
         sql,
         flags=re.MULTILINE | re.DOTALL,
     )
+    # _watermark is inlined, so it always runs with the path of the function that calls it.
+    sql = re.sub(
+        r"(?s)(function _watermark\(.*?\n)as ", rf"\1set search_path = {PATH}\nas ", sql, count=1
+    )
     rows = "|".join(re.findall(r"^create (?:table|type) (\w+)", sql, re.MULTILINE))
     sql = re.sub(
         rf"^(  \w+(?: constant)?) (?:{rows})( :=|;)", r"\1 record\2", sql, flags=re.MULTILINE
     )
+    sql = re.sub(rf"(?<=[( ])(settings) (?:{rows})(?=[,)])", r"\1 record", sql)
     sql = re.sub(
         r"^(create (?:or replace )?(?:function|view)) (\w+)",
         rf"\1 {SCHEMA}.\2",

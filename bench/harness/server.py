@@ -81,7 +81,7 @@ class Server:
 
     @classmethod
     @contextmanager
-    def embedded(cls) -> Iterator[Server]:
+    def temporary(cls) -> Iterator[Server]:
         """Start a temporary server: the newest available, or that in PGQ_BENCH_BINDIR."""
         bindir = Path(os.environ.get("PGQ_BENCH_BINDIR") or find_bindir(newest=True))
         with Cluster(bindir, {"max_connections": CONNECTIONS}) as cluster:

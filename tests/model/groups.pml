@@ -25,7 +25,7 @@
 #define holder_is_lockable (lockable(holder) && holds(holder))
 #define is_awaited row[n].awaited
 #endif
-#ifdef LET_GO_UNAWAITED
+#ifdef UNPARKED_NOT_FLAGGED
 #define UNPARKED_AWAITED 0
 #else
 #define UNPARKED_AWAITED 1
@@ -84,7 +84,7 @@ inline end_transaction(commits) {
 }
 
 /* _unpark_group_jobs: unparks the first parked job that is not locked. */
-inline look_again() {
+inline unpark_next() {
   changed = 0;
   for (i : 0 .. JOBS - 1) {
     if
@@ -118,7 +118,7 @@ inline scan_group() {
 /* _claim_grouped */
 inline claim() {
   if
-  :: d_step { passed_over -> passed_over = 0; deletes_retry = 1; look_again() }    /* _retry_unparks */
+  :: d_step { passed_over -> passed_over = 0; deletes_retry = 1; unpark_next() }    /* _retry_unparks */
   :: !passed_over
   fi;
   do
@@ -144,7 +144,7 @@ inline claim() {
     d_step { scan_group() };                 /* _park_group_backlog */
     d_step {
       if
-      :: seen && holder == NONE -> look_again()
+      :: seen && holder == NONE -> unpark_next()
       :: seen && holder != NONE && holder_is_lockable ->
 #ifndef HOLDER_NOT_LOCKED
         lock(holder); job(holder).awaited = 1;
@@ -190,7 +190,7 @@ end:
 }
 
 /* Finishes a job (ack, cancel and similar calls) or requeues it (retry). */
-active [ENDERS] proctype ender() {
+active [ENDERS] proctype finisher() {
   byte i, n;
   bit must_unpark, changed, inserts_retry, deletes_retry;
 
@@ -211,7 +211,7 @@ end:
       n = 0
     };
     if
-    :: d_step { must_unpark -> look_again(); must_unpark = 0; changed = 0 }      /* _release_keys_and_slots */
+    :: d_step { must_unpark -> unpark_next(); must_unpark = 0; changed = 0 }      /* _release_keys_and_slots */
     :: !must_unpark
     fi;
     if

@@ -95,7 +95,7 @@ end:
   do
   :: atomic {
       lease_expired -> exhausted = EXHAUSTED;
-#ifdef SWEEP_JUDGES_BEFORE_LOCK
+#ifdef SWEEP_CHECKS_BEFORE_LOCK
     };
     atomic {
 #endif

@@ -26,7 +26,7 @@
 #else
 #define appears_live(j) (job[j].state == ready || job[j].state == running && job[j].locked != me)
 #endif
-#ifdef TAIL_IS_IMPATIENT
+#ifdef TAIL_PASSES_PRODUCERS
 #define SWEPT max(tail / JOBS, now - MAX_LAG)
 #else
 #define SWEPT (tail / JOBS)
@@ -68,7 +68,7 @@ active [JOBS] proctype producer() {
   :: registered[_pid] = registered[_pid] | 1 << clock;
 #ifdef CLOCK_READ_BEFORE_LOCK
     break
-#elif defined(SLOT_NOT_CHECKED)
+#elif defined(BUCKET_NOT_CHECKED)
     clock = now; break
 #else
     atomic { if :: clock == now -> break :: else -> clock = now fi }
@@ -126,15 +126,15 @@ inline settle() {
   :: else -> break
   od
 }
-inline test_slots() {
+inline test_buckets() {
   d_step { horizon = max(max(head, my_head) / JOBS, now - MAX_LAG); settle() }
 }
-inline look() {
+inline take_snapshot() {
   d_step { for (i : 0 .. JOBS - 1) { seen = seen | appears_ready(i) << i } i = 0 }
 }
 
 /* Claims, acks and performs maintenance. Its watermarks become visible when it commits. */
-active proctype keeper() {
+active proctype maintainer() {
   byte i, horizon, seen, next, my_head, my_tail;
 
 end:
@@ -144,9 +144,9 @@ end:
 
   /* _advance_watermarks takes its snapshot after it has tested the bucket locks. */
 #ifdef OLD_SNAPSHOT
-  :: look(); test_slots();
+  :: take_snapshot(); test_buckets();
 #else
-  :: test_slots(); look();
+  :: test_buckets(); take_snapshot();
 #endif
     d_step {
       next = horizon * JOBS;

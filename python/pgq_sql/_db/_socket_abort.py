@@ -53,8 +53,8 @@ class AbortableConnection:
     def abort(self, *, immediately: bool = False) -> None:
         """Abort the connection if it is still in use. Does not block.
 
-        Unless `immediately` is set, a cancel request is sent first, because a backend that is waiting
-        for a lock does not notice a closed socket.
+        Unless `immediately` is set, a cancel request is sent first, because a backend that is
+        waiting for a lock does not notice a closed socket.
         """
         with self._lock:
             if self._exited or self.aborted:

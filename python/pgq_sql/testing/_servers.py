@@ -54,7 +54,7 @@ def uri(server: str, name: str) -> str:
 
 
 @contextmanager
-def embedded() -> Iterator[str]:
+def temporary() -> Iterator[str]:
     """Start a temporary server and yield its URI. Raises NoServer if none is installed."""
     with Cluster(settings=NON_DURABLE) as cluster:
         yield cluster.uri

@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 
 import psycopg
 
-from pgq_sql._db._conninfo import lives
+from pgq_sql._db._conninfo import is_alive
 
 
 def test_the_termination_message_marks_a_connection_as_dead(conn, database):
@@ -16,10 +16,10 @@ def test_the_termination_message_marks_a_connection_as_dead(conn, database):
         half_open_proxy(conn.info.host, conn.info.port) as options,
         psycopg.connect(database, **options, autocommit=True) as proxied,
     ):
-        assert lives(proxied)
+        assert is_alive(proxied)
         conn.execute("select pg_terminate_backend(%s, 5000)", [proxied.info.backend_pid])
         assert select.select([proxied], [], [], 20)[0]
-        assert not lives(proxied)
+        assert not is_alive(proxied)
 
 
 @contextmanager

@@ -157,6 +157,7 @@ CHANGES: dict[str, LiteralString] = {
 
 
 @pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES.keys())
+@pytest.mark.slow
 def test_the_comparison_detects_a_change(change: LiteralString, conn: Connection) -> None:
     before = catalog.read(conn)
     conn.execute("set search_path = pgq_sql, pg_temp")

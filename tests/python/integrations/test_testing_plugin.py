@@ -88,7 +88,7 @@ class TestFixtures:
         run(f"--pgq-dsn={server.dsn()}").assert_outcomes(passed=1)
         assert databases(server) == []
 
-    def test_async_client(self, pytester, run, server):
+    def test_async_client_fixture(self, pytester, run, server):
         pytester.makepyfile("""
             import asyncio, gc
 
