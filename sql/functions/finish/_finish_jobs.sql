@@ -24,6 +24,7 @@ declare
   clock constant timestamptz := _now();
   items loose_end[];
   linked boolean;
+  keeps_history boolean;
   pending bigint[];
   linked_ids bigint[];
   ended_ids bigint[];
@@ -32,8 +33,9 @@ begin
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
-    bool_or(num_nonnulls(e.linked, e.parent_id) > 0)
-  into items, linked
+    bool_or(num_nonnulls(e.linked, e.parent_id) > 0),
+    bool_or(e.keep_done is not null)
+  into items, linked, keeps_history
   from unnest(ended) e;
   if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
     pending := _pending_link_flags();
@@ -53,6 +55,9 @@ begin
   end if;
   if num_nonnulls(items, ended_ids) > 0 then
     perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
+  end if;
+  if not keeps_history then
+    return;
   end if;
 
   insert into done_job (
