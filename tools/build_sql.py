@@ -162,7 +162,7 @@ def build(root: Path) -> dict[str, str]:
     release = current(root)
     folder = f"{RELEASES}/{release}"
     tables = _join(source.text for source in found if source.section in TABLES)
-    routines = _join([*(source.text for source in found if source.section in ROUTINES), FINISH])
+    routines = _join([*(_described(each) for each in found if each.section in ROUTINES), FINISH])
     files = {f"{folder}/routines.sql": BANNER + "\n" + routines}
     if release == FIRST:
         made = [made for source in found for made in source.created]
@@ -208,6 +208,15 @@ begin isolation level read committed;
 
 set local pgq_install.schema = :'schema';
 """
+
+
+def _described(source: Source) -> str:
+    """Return a source's text. A private function gets its header's summary as a comment."""
+    header = re.match(r"-- (_\w+): (.*?)\n--\n", source.text, re.DOTALL)
+    if header is None:
+        return source.text
+    summary = header[2].replace("\n--", "").replace("'", "''")
+    return f"{source.text}\ncomment on function {header[1]} is 'Private: {summary}';"
 
 
 def _join(texts: Iterable[str]) -> str:

@@ -15,8 +15,7 @@ begin
 end
 $$;
 
-comment on function _array_bounds is
-  'Returns array_dims, but ''[1:]'' for an empty array. Private.';
+comment on function _array_bounds is 'Private: returns array_dims, but ''[1:]'' for an empty array. Only a null array gives null.';
 
 -- _array_select: returns the elements at the given indexes, in that order. If either argument is
 -- null, it returns elements unchanged.
@@ -38,8 +37,7 @@ begin
 end
 $$;
 
-comment on function _array_select is
-  'Returns the elements at the given indexes, in that order. Private.';
+comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
 
 -- _queue_of: returns the id of the queue that a lane belongs to.
 --
@@ -52,7 +50,7 @@ language sql
 immutable
 return lane_id >> 16;
 
-comment on function _queue_of is 'Returns the id of the queue that a lane belongs to. Private.';
+comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -64,8 +62,7 @@ language sql
 stable
 return 'timeline'::regclass::bigint << 31;
 
-comment on function _epoch_lock_key is
-  'Returns the key of the advisory lock that protects a change of the epoch. Private.';
+comment on function _epoch_lock_key is 'Private: returns the key of the advisory lock that protects a change of the epoch.';
 
 -- _find_queue: returns the current version of the named queue.
 --
@@ -96,7 +93,7 @@ begin
 end
 $$;
 
-comment on function _find_queue is 'Returns the current version of the named queue. Private.';
+comment on function _find_queue is 'Private: returns the current version of the named queue.';
 
 -- _first_lane: returns the lowest possible lane id of a queue.
 --
@@ -108,7 +105,7 @@ language sql
 immutable
 return queue_id << 16;
 
-comment on function _first_lane is 'Returns the lowest possible lane id of a queue. Private.';
+comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
 
 -- _fixed_interval: converts a duration to hours, minutes and seconds.
 --
@@ -123,8 +120,7 @@ language sql
 immutable
 return make_interval(secs => date_part('epoch', duration));
 
-comment on function _fixed_interval is
-  'Converts a duration to hours, minutes and seconds. Private.';
+comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
 
 -- _handle_failover: starts a new epoch if the server's WAL timeline has changed.
 --
@@ -164,8 +160,7 @@ begin
 end
 $$;
 
-comment on function _handle_failover is
-  'Starts a new epoch if the server''s WAL timeline has changed. Private.';
+comment on function _handle_failover is 'Private: starts a new epoch if the server''s WAL timeline has changed.';
 
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
@@ -177,8 +172,7 @@ language sql
 immutable
 return 3;
 
-comment on function _turn_parked_group is
-  'Returns job.turn for a job that is parked until its group has a free slot. Private.';
+comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
 
 -- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
 --
@@ -214,8 +208,7 @@ begin
 end
 $$;
 
-comment on function _job_state is
-  'Returns running, waiting, suspended, scheduled, ready or gone for a job. Private.';
+comment on function _job_state is 'Private: returns running, waiting, suspended, scheduled, ready or gone for a job.';
 
 -- _lane_id: returns the id of the lane for a queue and a priority.
 --
@@ -227,7 +220,7 @@ language sql
 immutable
 return (queue_id << 16) + (priority::bigint + 32768);
 
-comment on function _lane_id is 'Returns the id of the lane for a queue and a priority. Private.';
+comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
 
 -- _last_lane: returns the highest possible lane id of a queue.
 --
@@ -239,7 +232,7 @@ language sql
 immutable
 return (queue_id << 16) + 65535;
 
-comment on function _last_lane is 'Returns the highest possible lane id of a queue. Private.';
+comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
 
 -- _lock_queue_table: serializes transactions that create, alter or drop queues.
 --
@@ -262,8 +255,7 @@ begin
 end
 $$;
 
-comment on function _lock_queue_table is
-  'Serializes transactions that create, alter or drop queues. Private.';
+comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
 
 -- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
 --
@@ -285,8 +277,7 @@ begin
 end
 $$;
 
-comment on function _lost_or_gone is
-  'Returns the outcome for a stale lease: lost if the job is live, else gone. Private.';
+comment on function _lost_or_gone is 'Private: returns the outcome for a stale lease: lost if the job is live, else gone.';
 
 -- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
 --
@@ -299,8 +290,7 @@ language sql
 immutable
 return (linked and children is null) is true;
 
-comment on function _needs_evaluation is
-  'Returns whether a job has links that no claim has evaluated yet. Private.';
+comment on function _needs_evaluation is 'Private: returns whether a job has links that no claim has evaluated yet.';
 
 -- _now: returns the time used for all leases, run times and watermarks.
 --
@@ -314,8 +304,7 @@ language sql
 volatile
 return clock_timestamp();
 
-comment on function _now is
-  'Returns the time used for all leases, run times and watermarks. Private.';
+comment on function _now is 'Private: returns the time used for all leases, run times and watermarks.';
 
 -- _priority_of: returns the priority of a lane.
 --
@@ -327,7 +316,7 @@ language sql
 immutable
 return ((lane_id & 65535) - 32768)::integer;
 
-comment on function _priority_of is 'Returns the priority of a lane. Private.';
+comment on function _priority_of is 'Private: returns the priority of a lane.';
 
 -- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
 -- operation in the error message.
@@ -349,8 +338,7 @@ begin
 end
 $$;
 
-comment on function _require_read_committed is
-  'Rejects any isolation level other than READ COMMITTED. Private.';
+comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
 
 -- _setting_name: returns the name of a session setting that belongs to this installation.
 --
@@ -364,8 +352,7 @@ language sql
 stable
 return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
 
-comment on function _setting_name is
-  'Returns the name of a session setting that belongs to this installation. Private.';
+comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
 
 -- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
 --
@@ -386,8 +373,7 @@ begin
 end
 $$;
 
-comment on function _start_epoch is
-  'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';
+comment on function _start_epoch is 'Private: raises the epoch, skips a million job ids, and returns the new epoch.';
 
 -- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
 --
@@ -399,8 +385,7 @@ language sql
 immutable
 return 1;
 
-comment on function _turn_holds_slot is
-  'Returns job.turn for a job that holds a slot of its group. Private.';
+comment on function _turn_holds_slot is 'Private: returns job.turn for a job that holds a slot of its group.';
 
 -- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
 --
@@ -412,8 +397,7 @@ language sql
 immutable
 return 4;
 
-comment on function _turn_parked_dependency is
-  'Returns job.turn for a job that is parked until another job ends. Private.';
+comment on function _turn_parked_dependency is 'Private: returns job.turn for a job that is parked until another job ends.';
 
 -- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
 --
@@ -425,8 +409,7 @@ language sql
 immutable
 return 0;
 
-comment on function _turn_queued is
-  'Returns job.turn for a job that is at its original position, or is suspended. Private.';
+comment on function _turn_queued is 'Private: returns job.turn for a job that is at its original position, or is suspended.';
 
 -- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
 --
@@ -438,8 +421,7 @@ language sql
 immutable
 return 2;
 
-comment on function _turn_unparked is
-  'Returns job.turn for a job that is back in its lane with a new run_at. Private.';
+comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
 
 -- _wal_timeline: returns the server's WAL timeline, counted from 0.
 --
@@ -463,7 +445,7 @@ exception
 end
 $$;
 
-comment on function _wal_timeline is 'Returns the server''s WAL timeline, counted from 0. Private.';
+comment on function _wal_timeline is 'Private: returns the server''s WAL timeline, counted from 0.';
 
 -- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
 -- a row written in a subtransaction.
@@ -476,8 +458,7 @@ language sql
 stable
 return xmin = pg_current_xact_id()::xid;
 
-comment on function _written_by_this_xact is
-  'Returns whether xmin is the current top-level transaction. Private.';
+comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
@@ -496,8 +477,7 @@ immutable
 return case when dedup_key is not null or awaited
   then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
-comment on function _cleanup_item is
-  'Returns the dedup key and group slot to release for a job, or null. Private.';
+comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
 -- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
@@ -509,8 +489,7 @@ language sql
 immutable
 return case when isfinite(duration) then _fixed_interval(duration) else duration end;
 
-comment on function _fixed_interval_or_inf is
-  'Applies _fixed_interval unless the duration is infinite. Private.';
+comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
 --
@@ -522,8 +501,7 @@ language sql
 immutable
 return turn >= _turn_parked_group();
 
-comment on function _is_parked is
-  'Returns whether job.turn is one of the two parked states, or null if it is null. Private.';
+comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
 
 -- _capabilities: returns the functions and views that each capability may use.
 --
@@ -615,8 +593,7 @@ as $$
   cross join lateral unnest(v.capabilities) c (capability)
 $$;
 
-comment on function _capabilities is
-  'Returns the functions and views that each capability may use. Private.';
+comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
 
 -- _check_arrays: rejects parallel arrays whose indexes do not correspond.
 --
@@ -655,8 +632,7 @@ begin
 end
 $$;
 
-comment on function _check_arrays is
-  'Rejects parallel arrays whose indexes do not correspond. Private.';
+comment on function _check_arrays is 'Private: rejects parallel arrays whose indexes do not correspond.';
 
 -- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
@@ -688,8 +664,7 @@ begin
 end
 $$;
 
-comment on function _check_batch_keys is
-  'Validates the dedup options and group keys of a batch. Private.';
+comment on function _check_batch_keys is 'Private: validates the dedup options and group keys of a batch.';
 
 -- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
@@ -727,8 +702,7 @@ begin
 end
 $$;
 
-comment on function _check_caller is
-  'Rejects a caller that can execute a function only because it is open to PUBLIC. Private.';
+comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
 
 -- _check_choice: rejects a value that is not one of the choices. Null is accepted.
 --
@@ -750,7 +724,7 @@ begin
 end
 $$;
 
-comment on function _check_choice is 'Rejects a value that is not one of the choices. Private.';
+comment on function _check_choice is 'Private: rejects a value that is not one of the choices. Null is accepted.';
 
 -- _check_dead_letter: rejects a dead letter that its original queue cannot accept.
 --
@@ -793,8 +767,7 @@ begin
 end
 $$;
 
-comment on function _check_dead_letter is
-  'Rejects a dead letter that its original queue cannot accept. Private.';
+comment on function _check_dead_letter is 'Private: rejects a dead letter that its original queue cannot accept.';
 
 -- _check_dedup: rejects invalid or conflicting dedup options.
 --
@@ -848,7 +821,7 @@ begin
 end
 $$;
 
-comment on function _check_dedup is 'Rejects invalid or conflicting dedup options. Private.';
+comment on function _check_dedup is 'Private: rejects invalid or conflicting dedup options.';
 
 -- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
 -- infinity if forever is true.
@@ -883,7 +856,7 @@ begin
 end
 $$;
 
-comment on function _check_duration is 'Rejects a duration outside 0 to 9007199254740 ms. Private.';
+comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
 
 -- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
 --
@@ -907,7 +880,7 @@ begin
 end
 $$;
 
-comment on function _check_filter is 'Rejects an unknown queue or state in a job filter. Private.';
+comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
 
 -- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
@@ -930,7 +903,7 @@ begin
 end
 $$;
 
-comment on function _check_group is 'Rejects an empty or oversized group key. Private.';
+comment on function _check_group is 'Private: rejects an empty or oversized group key. item is its index in a batch.';
 
 -- _check_job: validates the payload, headers, priority and run time of a job.
 --
@@ -998,8 +971,7 @@ begin
 end
 $$;
 
-comment on function _check_job is
-  'Validates the payload, headers, priority and run time of a job. Private.';
+comment on function _check_job is 'Private: validates the payload, headers, priority and run time of a job.';
 
 -- _check_jobs: raises the error of _check_job for the first invalid item of a batch.
 --
@@ -1045,8 +1017,7 @@ begin
 end
 $$;
 
-comment on function _check_jobs is
-  'Raises the error of _check_job for the first invalid item of a batch. Private.';
+comment on function _check_jobs is 'Private: raises the error of _check_job for the first invalid item of a batch.';
 
 -- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
@@ -1067,7 +1038,7 @@ begin
 end
 $$;
 
-comment on function _check_lease is 'Rejects an invalid lease duration. Private.';
+comment on function _check_lease is 'Private: rejects an invalid lease duration. Null is accepted.';
 
 -- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
 --
@@ -1115,8 +1086,7 @@ begin
 end
 $$;
 
-comment on function _check_limits is
-  'Validates the policy, limits and group settings of a queue. Private.';
+comment on function _check_limits is 'Private: validates the policy, limits and group settings of a queue. Null is accepted.';
 
 -- _check_links: validates depends_on and on_dead. Null is accepted.
 --
@@ -1142,7 +1112,7 @@ begin
 end
 $$;
 
-comment on function _check_links is 'Validates depends_on and on_dead. Private.';
+comment on function _check_links is 'Private: validates depends_on and on_dead. Null is accepted.';
 
 -- _check_node: validates the structure of one node of a job tree.
 --
@@ -1186,7 +1156,7 @@ begin
 end
 $$;
 
-comment on function _check_node is 'Validates the structure of one node of a job tree. Private.';
+comment on function _check_node is 'Private: validates the structure of one node of a job tree.';
 
 -- _check_options: rejects unknown keys in an options object.
 --
@@ -1219,7 +1189,7 @@ begin
 end
 $$;
 
-comment on function _check_options is 'Rejects unknown keys in an options object. Private.';
+comment on function _check_options is 'Private: rejects unknown keys in an options object.';
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
@@ -1250,7 +1220,7 @@ begin
 end
 $$;
 
-comment on function _check_queue_name is 'Rejects an invalid or reserved queue name. Private.';
+comment on function _check_queue_name is 'Private: rejects an invalid or reserved queue name.';
 
 -- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
 -- accepted.
@@ -1302,8 +1272,7 @@ begin
 end
 $$;
 
-comment on function _check_run_options is
-  'Validates the lease, expiry and retry options of a job or queue. Private.';
+comment on function _check_run_options is 'Private: validates the lease, expiry and retry options of a job or queue. Null is accepted.';
 
 -- _check_settle_arrays: validates the arrays of a batch to settle.
 --
@@ -1334,7 +1303,7 @@ begin
 end
 $$;
 
-comment on function _check_settle_arrays is 'Validates the arrays of a batch to settle. Private.';
+comment on function _check_settle_arrays is 'Private: validates the arrays of a batch to settle.';
 
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
@@ -1363,8 +1332,7 @@ return coalesce(octet_length(payload::text) <= max_payload, false)
   and (run_at is null
     or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
 
-comment on function _is_valid_job is
-  'Returns whether _check_job would accept these arguments. Private.';
+comment on function _is_valid_job is 'Private: returns whether _check_job would accept these arguments.';
 
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
 --
@@ -1376,8 +1344,7 @@ language sql
 immutable
 return policy in ('short', 'stately');
 
-comment on function _policy_frees_key_on_claim is
-  'Returns whether a queue policy frees a key when its job is claimed. Private.';
+comment on function _policy_frees_key_on_claim is 'Private: returns whether a queue policy frees a key when its job is claimed.';
 
 -- _policy_serializes: returns whether a queue policy runs one job per key at a time.
 --
@@ -1389,8 +1356,7 @@ language sql
 immutable
 return policy in ('singleton', 'stately', 'exclusive');
 
-comment on function _policy_serializes is
-  'Returns whether a queue policy runs one job per key at a time. Private.';
+comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
 
 -- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
@@ -1415,8 +1381,7 @@ as $$
     end
 $$;
 
-comment on function _role_capabilities is
-  'Returns the rows of access_grant whose role still exists. Private.';
+comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
@@ -1447,7 +1412,7 @@ begin
 end
 $$;
 
-comment on function _add_lane is 'Inserts a lane unless it exists with the given flags. Private.';
+comment on function _add_lane is 'Private: inserts a lane unless it exists with the given flags.';
 
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
@@ -1512,8 +1477,7 @@ begin
 end
 $$;
 
-comment on function _advance_tail is
-  'Appends the watermark that ends a lane sweep, and prunes old watermarks. Private.';
+comment on function _advance_tail is 'Private: appends the watermark that ends a lane sweep, and prunes old watermarks.';
 
 -- _advance_watermarks: advances the head of each lane of a queue in which claims have progressed.
 --
@@ -1596,8 +1560,7 @@ begin
 end
 $$;
 
-comment on function _advance_watermarks is
-  'Advances the head of each lane of a queue in which claims have progressed. Private.';
+comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
 
 -- _lane_lock_key: returns the key of the advisory lock that every open producer of a lane holds.
 --
@@ -1611,8 +1574,7 @@ language sql
 stable
 return lane_id # ('lane'::regclass::bigint << 31);
 
-comment on function _lane_lock_key is
-  'Returns the key of the advisory lock that every open producer of a lane holds. Private.';
+comment on function _lane_lock_key is 'Private: returns the key of the advisory lock that every open producer of a lane holds.';
 
 -- _time_bucket: returns the start of the 100 ms bucket that contains an instant.
 --
@@ -1624,8 +1586,7 @@ language sql
 immutable
 return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
 
-comment on function _time_bucket is
-  'Returns the start of the 100 ms bucket that contains an instant. Private.';
+comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
 
 -- _producer_horizon: returns the time before which no producer of a lane can still commit a job.
 -- Time buckets before `since` are ignored.
@@ -1662,8 +1623,7 @@ begin
 end
 $$;
 
-comment on function _producer_horizon is
-  'Returns the time before which no producer of a lane can still commit a job. Private.';
+comment on function _producer_horizon is 'Private: returns the time before which no producer of a lane can still commit a job. Time buckets before `since` are ignored.';
 
 -- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
 --
@@ -1687,8 +1647,7 @@ begin
 end
 $$;
 
-comment on function _queue_tail is
-  'Returns a lower bound on run_at for all committed and uncommitted jobs of a queue. Private.';
+comment on function _queue_tail is 'Private: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.';
 
 -- _register_job_lanes: calls _register_producer for the lanes of the jobs and returns a safe
 -- run_at.
@@ -1717,8 +1676,7 @@ begin
 end
 $$;
 
-comment on function _register_job_lanes is
-  'Calls _register_producer for the lanes of the jobs and returns a safe run_at. Private.';
+comment on function _register_job_lanes is 'Private: calls _register_producer for the lanes of the jobs and returns a safe run_at.';
 
 -- _register_producer: registers the transaction as a producer of a lane and returns a safe run_at.
 --
@@ -1764,8 +1722,7 @@ begin
 end
 $$;
 
-comment on function _register_producer is
-  'Registers the transaction as a producer of a lane and returns a safe run_at. Private.';
+comment on function _register_producer is 'Private: registers the transaction as a producer of a lane and returns a safe run_at.';
 
 -- _watermark: returns the current watermark of a lane, or no row if it has none.
 --
@@ -1788,7 +1745,7 @@ as $$
   select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
 $$;
 
-comment on function _watermark is 'Returns the current watermark of a lane, if any. Private.';
+comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
 
 -- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
 --
@@ -1800,8 +1757,7 @@ language sql
 stable
 return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
 
-comment on function _bucket_lock_key is
-  'Returns the advisory lock key for the producers of a lane in one time bucket. Private.';
+comment on function _bucket_lock_key is 'Private: returns the advisory lock key for the producers of a lane in one time bucket.';
 
 -- _channel: returns the notification channel of a queue, pgq_<oid>_<queue id>.
 --
@@ -1814,8 +1770,7 @@ language sql
 stable
 return format('pgq_%s_%s', 'queue'::regclass::oid::bigint, queue_id);
 
-comment on function _channel is
-  'Returns the notification channel of a queue, pgq_<oid>_<queue id>. Private.';
+comment on function _channel is 'Private: returns the notification channel of a queue, pgq_<oid>_<queue id>.';
 
 -- _idle_lock_key: returns the key of the advisory lock that idle consumers of a queue hold.
 --
@@ -1827,8 +1782,7 @@ language sql
 stable
 return queue_id # ('queue'::regclass::bigint << 31);
 
-comment on function _idle_lock_key is
-  'Returns the key of the advisory lock that idle consumers of a queue hold. Private.';
+comment on function _idle_lock_key is 'Private: returns the key of the advisory lock that idle consumers of a queue hold.';
 
 -- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
 --
@@ -1862,8 +1816,7 @@ begin
 end
 $$;
 
-comment on function _notify_if_idle is
-  'Sends a notification if the queue has an idle consumer and notify is on. Private.';
+comment on function _notify_if_idle is 'Private: sends a notification if the queue has an idle consumer and notify is on.';
 
 -- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute.
 --
@@ -1894,8 +1847,7 @@ begin
 end
 $$;
 
-comment on function _notify_job_queues is
-  'Notifies the idle consumers of those jobs that are due within a minute. Private.';
+comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute.';
 
 -- _no_idle_consumer: returns true only if no consumer of the queue is idle.
 --
@@ -1910,8 +1862,7 @@ volatile
 return pg_try_advisory_lock(_idle_lock_key(queue_id))
   and pg_advisory_unlock(_idle_lock_key(queue_id));
 
-comment on function _no_idle_consumer is
-  'Returns true only if no consumer of the queue is idle. Private.';
+comment on function _no_idle_consumer is 'Private: returns true only if no consumer of the queue is idle.';
 
 -- _delete_history: deletes up to 100,000 rows that expired before today from a history partition,
 -- and returns the number of days that they belonged to.
@@ -1948,9 +1899,7 @@ begin
 end
 $$;
 
-comment on function _delete_history is
-  'Deletes up to 100,000 rows that expired before today from a history partition, and returns the '
-  'number of days that they belonged to. Private.';
+comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
 
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
@@ -1979,9 +1928,7 @@ begin
 end
 $$;
 
-comment on function _expiry_days is
-  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
-  'is empty. Private.';
+comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
 -- _sweep_history: removes history that expired before today (UTC), and returns the number of days
 -- removed.
@@ -2049,9 +1996,7 @@ begin
 end
 $$;
 
-comment on function _sweep_history is
-  'Removes history that expired before today (UTC), and returns the number of days removed. '
-  'Private.';
+comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
 
 -- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
 -- null. times is the result of _parse_cron.
@@ -2111,8 +2056,7 @@ begin
 end
 $$;
 
-comment on function _cron_next_in_zone is
-  'Returns the next time at which a cron expression matches in a time zone, or null. Private.';
+comment on function _cron_next_in_zone is 'Private: returns the next time at which a cron expression matches in a time zone, or null. times is the result of _parse_cron.';
 
 -- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
 -- is the result of _parse_cron.
@@ -2171,8 +2115,7 @@ begin
 end
 $$;
 
-comment on function _cron_next_local is
-  'Returns the next local time at which a cron expression matches, or null. Private.';
+comment on function _cron_next_local is 'Private: returns the next local time at which a cron expression matches, or null. times is the result of _parse_cron.';
 
 -- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
 --
@@ -2184,8 +2127,7 @@ language sql
 immutable
 return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
 
-comment on function _cron_value is
-  'Converts a number or name in a cron field to its value, or null if unknown. Private.';
+comment on function _cron_value is 'Private: converts a number or name in a cron field to its value, or null if unknown.';
 
 -- _first_bit: returns the position of the lowest set bit at or after start, or null.
 --
@@ -2200,8 +2142,7 @@ return case
     then start + bit_count((((mask >> start) & -(mask >> start)) - 1)::bit(64))::integer
 end;
 
-comment on function _first_bit is
-  'Returns the position of the lowest set bit at or after start, or null. Private.';
+comment on function _first_bit is 'Private: returns the position of the lowest set bit at or after start, or null.';
 
 -- _parse_cron: parses a cron expression into five bit masks and two flags.
 --
@@ -2254,8 +2195,7 @@ begin
 end
 $$;
 
-comment on function _parse_cron is
-  'Parses a cron expression into five bit masks and two flags. Private.';
+comment on function _parse_cron is 'Private: parses a cron expression into five bit masks and two flags.';
 
 -- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
 --
@@ -2328,8 +2268,7 @@ begin
 end
 $$;
 
-comment on function _parse_cron_field is
-  'Returns the values of one cron field as a bit mask. Private.';
+comment on function _parse_cron_field is 'Private: returns the values of one cron field as a bit mask. Bit n stands for value n.';
 
 -- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
 -- change in (since, until].
@@ -2358,8 +2297,7 @@ begin
 end
 $$;
 
-comment on function _utc_offset_change is
-  'Returns the time at which a time zone changes its UTC offset. Private.';
+comment on function _utc_offset_change is 'Private: returns the time at which a time zone changes its UTC offset. There must be a change in (since, until].';
 
 -- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
 --
@@ -2430,8 +2368,7 @@ begin
 end
 $$;
 
-comment on function _backlogged_groups is
-  'Returns up to 250 groups whose due jobs may be unable to run, in claim order. Private.';
+comment on function _backlogged_groups is 'Private: returns up to 250 groups whose due jobs may be unable to run, in claim order.';
 
 -- _blocked_in_group: returns whether a retried or released job must wait for another in its group.
 -- That is an earlier slot holder that is not yet due, or a blocking dead job.
@@ -2466,8 +2403,7 @@ begin
 end
 $$;
 
-comment on function _blocked_in_group is
-  'Returns whether a retried or released job must wait for another in its group. Private.';
+comment on function _blocked_in_group is 'Private: returns whether a retried or released job must wait for another in its group. That is an earlier slot holder that is not yet due, or a blocking dead job.';
 
 -- _defer_group_unparks: records up to n groups that have both parked jobs and a free slot.
 --
@@ -2524,8 +2460,7 @@ begin
 end
 $$;
 
-comment on function _defer_group_unparks is
-  'Records up to n groups that have both parked jobs and a free slot. Private.';
+comment on function _defer_group_unparks is 'Private: records up to n groups that have both parked jobs and a free slot.';
 
 -- _excess_slot_holders: returns the slot holders beyond a group's limit that can be parked.
 --
@@ -2557,8 +2492,7 @@ begin
 end
 $$;
 
-comment on function _excess_slot_holders is
-  'Returns the slot holders beyond a group''s limit that can be parked. Private.';
+comment on function _excess_slot_holders is 'Private: returns the slot holders beyond a group''s limit that can be parked.';
 
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
 -- returns 0 while a dead job blocks the group.
@@ -2602,8 +2536,7 @@ begin
 end
 $$;
 
-comment on function _free_slots is
-  'Returns the number of a group''s slots not taken by holders or due unparked jobs. Private.';
+comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while a dead job blocks the group.';
 
 -- _group_lock_key: returns the key of the advisory lock under which a claim assigns a group's
 -- slots.
@@ -2617,8 +2550,7 @@ language sql
 stable
 return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
 
-comment on function _group_lock_key is
-  'Returns the key of the advisory lock under which a claim assigns a group''s slots. Private.';
+comment on function _group_lock_key is 'Private: returns the key of the advisory lock under which a claim assigns a group''s slots.';
 
 -- _head_is_stalled: returns whether an unclaimed job of a group has been a lane's head for a
 -- second.
@@ -2656,8 +2588,7 @@ begin
 end
 $$;
 
-comment on function _head_is_stalled is
-  'Returns whether an unclaimed job of a group has been a lane''s head for a second. Private.';
+comment on function _head_is_stalled is 'Private: returns whether an unclaimed job of a group has been a lane''s head for a second.';
 
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
@@ -2753,8 +2684,7 @@ begin
 end
 $$;
 
-comment on function _park_group_backlog is
-  'Parks the due jobs of groups without a free slot, so that claims skip them. Private.';
+comment on function _park_group_backlog is 'Private: parks the due jobs of groups without a free slot, so that claims skip them. It handles up to n queued jobs per group and returns whether it parked or unparked any job.';
 
 -- _park_group_jobs: parks the due jobs of one group and returns whether there were any.
 --
@@ -2818,8 +2748,7 @@ begin
 end
 $$;
 
-comment on function _park_group_jobs is
-  'Parks the due jobs of one group and returns whether there were any. Private.';
+comment on function _park_group_jobs is 'Private: parks the due jobs of one group and returns whether there were any.';
 
 -- _slot_item: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.
 --
@@ -2831,8 +2760,7 @@ language sql
 immutable
 return row(0, queue_id, null, group_key, true)::loose_end;
 
-comment on function _slot_item is
-  'Returns a cleanup item for one free slot of a group, for _unpark_group_jobs. Private.';
+comment on function _slot_item is 'Private: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.';
 
 -- _unpark_group_jobs: unparks the next jobs of the groups named in items and returns their number.
 --
@@ -2912,8 +2840,7 @@ begin
 end
 $$;
 
-comment on function _unpark_group_jobs is
-  'Unparks the next jobs of the groups named in items and returns their number. Private.';
+comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
 
 -- _assign_key: records the job that holds a dedup key, and opens its window at `since`.
 --
@@ -2964,8 +2891,7 @@ begin
 end
 $$;
 
-comment on function _assign_key is
-  'Records the job that holds a dedup key, and opens its window at `since`. Private.';
+comment on function _assign_key is 'Private: records the job that holds a dedup key, and opens its window at `since`.';
 
 -- _assign_keys: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.
 --
@@ -3028,8 +2954,7 @@ begin
 end
 $$;
 
-comment on function _assign_keys is
-  'Assigns dedup keys to newly inserted jobs and returns the result of enqueue_many. Private.';
+comment on function _assign_keys is 'Private: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.';
 
 -- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
@@ -3049,8 +2974,7 @@ immutable
 return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
   else least(clock, old_run_at) end;
 
-comment on function _debounce_run_at is
-  'Returns the end of the quiet period or the deadline, whichever is earlier. Private.';
+comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
 
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
@@ -3084,8 +3008,7 @@ begin
 end
 $$;
 
-comment on function _delete_for_replace is
-  'Deletes and returns a job that is about to be replaced. Private.';
+comment on function _delete_for_replace is 'Private: deletes and returns a job that is about to be replaced. Returns nulls if the job is running, has children or no longer exists.';
 
 -- _release_keys: deletes the dedup keys of deleted jobs.
 --
@@ -3123,7 +3046,7 @@ begin
 end
 $$;
 
-comment on function _release_keys is 'Deletes the dedup keys of deleted jobs. Private.';
+comment on function _release_keys is 'Private: deletes the dedup keys of deleted jobs.';
 
 -- _reserve_key: reserves a dedup key and returns null, or returns the job that holds the key.
 --
@@ -3197,8 +3120,7 @@ begin
 end
 $$;
 
-comment on function _reserve_key is
-  'Reserves a dedup key and returns null, or returns the job that holds the key. Private.';
+comment on function _reserve_key is 'Private: reserves a dedup key and returns null, or returns the job that holds the key.';
 
 -- _reserve_keys: reserves the dedup keys of a batch and returns the holder of each item's key.
 --
@@ -3235,8 +3157,7 @@ begin
 end
 $$;
 
-comment on function _reserve_keys is
-  'Reserves the dedup keys of a batch and returns the holder of each item''s key. Private.';
+comment on function _reserve_keys is 'Private: reserves the dedup keys of a batch and returns the holder of each item''s key.';
 
 -- _resolve_dedup: decides whether a job with a dedup key is new, a replacement or a duplicate.
 -- Returns nulls, the deleted row of the job to replace, or only the holder's id, respectively.
@@ -3286,8 +3207,7 @@ begin
 end
 $$;
 
-comment on function _resolve_dedup is
-  'Decides whether a job with a dedup key is new, a replacement or a duplicate. Private.';
+comment on function _resolve_dedup is 'Private: decides whether a job with a dedup key is new, a replacement or a duplicate. Returns nulls, the deleted row of the job to replace, or only the holder''s id, respectively.';
 
 -- _sweep_keys: deletes up to n dedup keys whose window has ended, and returns the count.
 --
@@ -3350,8 +3270,7 @@ begin
 end
 $$;
 
-comment on function _sweep_keys is
-  'Deletes up to n dedup keys whose window has ended, and returns the count. Private.';
+comment on function _sweep_keys is 'Private: deletes up to n dedup keys whose window has ended, and returns the count.';
 
 -- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
 -- if the job or key no longer exists, and null if the key's window is open.
@@ -3392,8 +3311,7 @@ begin
 end
 $$;
 
-comment on function _transfer_key is
-  'Takes a dedup key from a running job and reserves it for a new job. Private.';
+comment on function _transfer_key is 'Private: takes a dedup key from a running job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
 
 -- _was_claimed: returns whether a job has ever been claimed.
 --
@@ -3412,7 +3330,7 @@ begin
 end
 $$;
 
-comment on function _was_claimed is 'Returns whether a job has ever been claimed. Private.';
+comment on function _was_claimed is 'Private: returns whether a job has ever been claimed.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -3480,8 +3398,7 @@ begin
 end
 $$;
 
-comment on function _add_dependencies is
-  'Makes newly inserted jobs wait for the jobs in depends_on. Private.';
+comment on function _add_dependencies is 'Private: makes newly inserted jobs wait for the jobs in depends_on.';
 
 -- _attach_children: makes newly inserted jobs the children of a live job.
 --
@@ -3531,8 +3448,7 @@ begin
 end
 $$;
 
-comment on function _attach_children is
-  'Makes newly inserted jobs the children of a live job. Private.';
+comment on function _attach_children is 'Private: makes newly inserted jobs the children of a live job.';
 
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
@@ -3557,7 +3473,7 @@ begin
 end
 $$;
 
-comment on function _defer_link_flag is 'Schedules _flag_linked for a job at commit. Private.';
+comment on function _defer_link_flag is 'Private: schedules _flag_linked for a job at commit. It returns false if that is already scheduled.';
 
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
@@ -3580,8 +3496,7 @@ begin
 end
 $$;
 
-comment on function _delete_links is
-  'Deletes the links from permanently ended jobs to their children and dependencies. Private.';
+comment on function _delete_links is 'Private: deletes the links from permanently ended jobs to their children and dependencies.';
 
 -- _failed_dependency: returns a dead or cancelled job that prevents this job from running, or null.
 --
@@ -3609,8 +3524,7 @@ begin
 end
 $$;
 
-comment on function _failed_dependency is
-  'Returns a dead or cancelled job that prevents this job from running, or null. Private.';
+comment on function _failed_dependency is 'Private: returns a dead or cancelled job that prevents this job from running, or null.';
 
 -- _flag_linked: sets job.linked, so that claims evaluate the jobs and settling updates their links.
 --
@@ -3664,8 +3578,7 @@ begin
 end
 $$;
 
-comment on function _flag_linked is
-  'Sets job.linked, so that claims evaluate the jobs and settling updates their links. Private.';
+comment on function _flag_linked is 'Private: sets job.linked, so that claims evaluate the jobs and settling updates their links.';
 
 -- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
@@ -3695,8 +3608,7 @@ begin
 end
 $$;
 
-comment on function _has_unmet_deps is
-  'Returns whether an unfinished or failed job prevents this job from running. Private.';
+comment on function _has_unmet_deps is 'Private: returns whether an unfinished or failed job prevents this job from running.';
 
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
 --
@@ -3708,8 +3620,7 @@ language sql
 stable
 return 'link'::regclass::bigint << 31;
 
-comment on function _link_lock_key is
-  'Returns the key of the advisory lock held by transactions that used depends_on. Private.';
+comment on function _link_lock_key is 'Private: returns the key of the advisory lock held by transactions that used depends_on.';
 
 -- _link_new_jobs: sets the parent, dependencies and on_dead of newly inserted jobs.
 --
@@ -3761,8 +3672,7 @@ begin
 end
 $$;
 
-comment on function _link_new_jobs is
-  'Sets the parent, dependencies and on_dead of newly inserted jobs. Private.';
+comment on function _link_new_jobs is 'Private: sets the parent, dependencies and on_dead of newly inserted jobs.';
 
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
@@ -3838,8 +3748,7 @@ begin
 end
 $$;
 
-comment on function _park_dependents is
-  'Parks those of the jobs that have an unfinished child or dependency. Private.';
+comment on function _park_dependents is 'Private: parks those of the jobs that have an unfinished child or dependency.';
 
 -- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
 --
@@ -3854,8 +3763,7 @@ stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
   || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
 
-comment on function _pending_link_flags is
-  'Returns the jobs that this transaction will flag at commit, or null. Private.';
+comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
 
 -- _record_link_outcome: records the outcome of ended jobs in their links and unparks dependents.
 -- ids must ascend; results and errors parallel ids.
@@ -3924,8 +3832,7 @@ begin
 end
 $$;
 
-comment on function _record_link_outcome is
-  'Records the outcome of ended jobs in their links and unparks dependents. Private.';
+comment on function _record_link_outcome is 'Private: records the outcome of ended jobs in their links and unparks dependents. ids must ascend; results and errors parallel ids.';
 
 -- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
 --
@@ -3982,8 +3889,7 @@ begin
 end
 $$;
 
-comment on function _requeue_parents is
-  'Reinserts acked jobs that have unfinished children, and returns the other jobs. Private.';
+comment on function _requeue_parents is 'Private: reinserts acked jobs that have unfinished children, and returns the other jobs.';
 
 -- _require_live_jobs: checks that all the jobs are live and returns their ids in ascending order.
 --
@@ -4029,8 +3935,7 @@ begin
 end
 $$;
 
-comment on function _require_live_jobs is
-  'Checks that all the jobs are live and returns their ids in ascending order. Private.';
+comment on function _require_live_jobs is 'Private: checks that all the jobs are live and returns their ids in ascending order.';
 
 -- _restore_links: reconnects redriven jobs to their parents, dependents and prerequisites.
 --
@@ -4074,8 +3979,7 @@ begin
 end
 $$;
 
-comment on function _restore_links is
-  'Reconnects redriven jobs to their parents, dependents and prerequisites. Private.';
+comment on function _restore_links is 'Private: reconnects redriven jobs to their parents, dependents and prerequisites.';
 
 -- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
@@ -4113,8 +4017,7 @@ begin
 end
 $$;
 
-comment on function _subtree_ids is
-  'Returns the jobs and all their live descendants, in lock order. Private.';
+comment on function _subtree_ids is 'Private: returns the jobs and all their live descendants, in lock order.';
 
 -- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
@@ -4172,8 +4075,7 @@ begin
 end
 $$;
 
-comment on function _unpark_dependents is
-  'Unparks the jobs that are parked or held on one of the given jobs. Private.';
+comment on function _unpark_dependents is 'Private: unparks the jobs that are parked or held on one of the given jobs.';
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
@@ -4223,8 +4125,7 @@ begin
 end
 $$;
 
-comment on function _apply_on_dead is
-  'Cancels or holds jobs with a failed child or dependency, according to on_dead. Private.';
+comment on function _apply_on_dead is 'Private: cancels or holds jobs with a failed child or dependency, according to on_dead.';
 
 -- _clean_up_jobs: updates the links, dedup keys and groups of jobs that were just deleted.
 --
@@ -4263,8 +4164,7 @@ begin
 end
 $$;
 
-comment on function _clean_up_jobs is
-  'Updates the links, dedup keys and groups of jobs that were just deleted. Private.';
+comment on function _clean_up_jobs is 'Private: updates the links, dedup keys and groups of jobs that were just deleted.';
 
 -- _dead_letter_jobs: moves jobs to dead_job or to a dead-letter queue and returns their number.
 --
@@ -4334,8 +4234,7 @@ begin
 end
 $$;
 
-comment on function _dead_letter_jobs is
-  'Moves jobs to dead_job or to a dead-letter queue and returns their number. Private.';
+comment on function _dead_letter_jobs is 'Private: moves jobs to dead_job or to a dead-letter queue and returns their number.';
 
 -- _finish_jobs: cleans up after acked or cancelled jobs and writes their history.
 --
@@ -4415,8 +4314,7 @@ begin
 end
 $$;
 
-comment on function _finish_jobs is
-  'Cleans up after acked or cancelled jobs and writes their history. Private.';
+comment on function _finish_jobs is 'Private: cleans up after acked or cancelled jobs and writes their history.';
 
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
@@ -4524,8 +4422,7 @@ begin
 end
 $$;
 
-comment on function _move_to_dead is
-  'Replaces jobs with dead letters or dead_job rows and returns their number. Private.';
+comment on function _move_to_dead is 'Private: replaces jobs with dead letters or dead_job rows and returns their number. A job becomes a dead letter if its queue''s dead-letter queue is in dlq_ids.';
 
 -- _release_keys_and_slots: releases the dedup keys and group slots of deleted jobs.
 --
@@ -4548,8 +4445,7 @@ begin
 end
 $$;
 
-comment on function _release_keys_and_slots is
-  'Releases the dedup keys and group slots of deleted jobs. Private.';
+comment on function _release_keys_and_slots is 'Private: releases the dedup keys and group slots of deleted jobs.';
 
 -- _retry_unparks: retries up to n unparks recorded in passed_over. It returns the number of
 -- dependency records processed plus the number of group jobs unparked.
@@ -4592,7 +4488,7 @@ begin
 end
 $$;
 
-comment on function _retry_unparks is 'Retries up to n unparks recorded in passed_over. Private.';
+comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
 -- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
 --
@@ -4636,8 +4532,7 @@ begin
 end
 $$;
 
-comment on function _apply_policy is
-  'Derives the dedup key and group key of a job from its queue''s policy. Private.';
+comment on function _apply_policy is 'Private: derives the dedup key and group key of a job from its queue''s policy.';
 
 -- _enqueue_job: inserts, replaces or deduplicates one job. The caller has validated the arguments
 -- and applied the queue's policy.
@@ -4758,7 +4653,7 @@ begin
 end
 $$;
 
-comment on function _enqueue_job is 'Inserts, replaces or deduplicates one job. Private.';
+comment on function _enqueue_job is 'Private: inserts, replaces or deduplicates one job. The caller has validated the arguments and applied the queue''s policy.';
 
 -- _insert_jobs: inserts a nonempty batch of jobs in one statement and returns their ids.
 --
@@ -4842,8 +4737,7 @@ begin
 end
 $$;
 
-comment on function _insert_jobs is
-  'Inserts a nonempty batch of jobs in one statement and returns their ids. Private.';
+comment on function _insert_jobs is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids.';
 
 -- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
 -- error messages.
@@ -4884,7 +4778,7 @@ begin
 end
 $$;
 
-comment on function _tree_nodes is 'Returns the nodes of a JSON job tree, parents first. Private.';
+comment on function _tree_nodes is 'Private: returns the nodes of a JSON job tree, parents first. place is the node''s path for error messages.';
 
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
@@ -5309,7 +5203,7 @@ begin
 end
 $$;
 
-comment on function _backoff is 'Returns the retry delay after a failed attempt. Private.';
+comment on function _backoff is 'Private: returns the retry delay after a failed attempt.';
 
 -- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
@@ -5338,8 +5232,7 @@ begin
 end
 $$;
 
-comment on function _lock_batch is
-  'Locks the jobs of a batch in id order before it is settled in slices. Private.';
+comment on function _lock_batch is 'Private: locks the jobs of a batch in id order before it is settled in slices.';
 
 -- _oversized_results: returns the jobs whose result would be stored and exceeds max_payload.
 --
@@ -5370,8 +5263,7 @@ begin
 end
 $$;
 
-comment on function _oversized_results is
-  'Returns the jobs whose result would be stored and exceeds max_payload. Private.';
+comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
 
 -- _sort_batch: returns a batch's ids in ascending order, their input indexes and a slice size.
 --
@@ -5406,8 +5298,7 @@ begin
 end
 $$;
 
-comment on function _sort_batch is
-  'Returns a batch''s ids in ascending order, their input indexes and a slice size. Private.';
+comment on function _sort_batch is 'Private: returns a batch''s ids in ascending order, their input indexes and a slice size.';
 
 -- ack: completes a job.
 --
@@ -6654,8 +6545,7 @@ begin
 end
 $$;
 
-comment on function _check_schedule is
-  'Validates the name and the misfire and overlap options of a schedule. Private.';
+comment on function _check_schedule is 'Private: validates the name and the misfire and overlap options of a schedule.';
 
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
@@ -6707,8 +6597,7 @@ begin
 end
 $$;
 
-comment on function _check_times is
-  'Validates the cron expression, interval and time zone of a schedule. Private.';
+comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
 -- _find_schedule: locks and returns the schedule with the given name.
 --
@@ -6736,8 +6625,7 @@ begin
 end
 $$;
 
-comment on function _find_schedule is
-  'Locks and returns the schedule with the given name. Private.';
+comment on function _find_schedule is 'Private: locks and returns the schedule with the given name.';
 
 -- _fire_schedule: enqueues up to n jobs for the due ticks of a schedule, and returns the count.
 --
@@ -6804,8 +6692,7 @@ begin
 end
 $$;
 
-comment on function _fire_schedule is
-  'Enqueues up to n jobs for the due ticks of a schedule, and returns the count. Private.';
+comment on function _fire_schedule is 'Private: enqueues up to n jobs for the due ticks of a schedule, and returns the count.';
 
 -- _fire_schedules: enqueues up to n jobs for due schedules, and returns the count. A null queue_id
 -- means all queues.
@@ -6864,8 +6751,7 @@ begin
 end
 $$;
 
-comment on function _fire_schedules is
-  'Enqueues up to n jobs for due schedules, and returns the count. Private.';
+comment on function _fire_schedules is 'Private: enqueues up to n jobs for due schedules, and returns the count. A null queue_id means all queues.';
 
 -- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
@@ -6902,7 +6788,7 @@ begin
 end
 $$;
 
-comment on function _latest_tick is 'Returns the last tick at or before `until`. Private.';
+comment on function _latest_tick is 'Private: returns the last tick at or before `until`. `tick` is any tick at or before it.';
 
 -- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
 -- queue is paused.
@@ -6929,7 +6815,7 @@ begin
 end
 $$;
 
-comment on function _next_due is 'Returns when the next schedule of a queue is due. Private.';
+comment on function _next_due is 'Private: returns when the next schedule of a queue is due. Returns null if there is none or the queue is paused.';
 
 -- _next_tick: returns the first tick after a given time, or infinity if there is none. times is the
 -- result of _parse_cron, or null with `every`.
@@ -6950,8 +6836,7 @@ return coalesce(
     else date_bin(every, after, 'epoch') + every end,
   'infinity');
 
-comment on function _next_tick is
-  'Returns the first tick after a given time, or infinity if there is none. Private.';
+comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
 
 -- _schedule_findings: returns the findings of doctor about schedules.
 --
@@ -6984,8 +6869,7 @@ begin
 end
 $$;
 
-comment on function _schedule_findings is
-  'Returns the findings of doctor about schedules. Private.';
+comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
 
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
@@ -6999,8 +6883,7 @@ stable
 return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
 
-comment on function _tick_headers is
-  'Adds the schedule name and the tick to a job''s headers. Private.';
+comment on function _tick_headers is 'Private: adds the schedule name and the tick to a job''s headers.';
 
 -- next_runs: previews the run times of a cron expression or interval.
 --
@@ -7296,7 +7179,7 @@ begin
 end
 $$;
 
-comment on function _check_pattern is 'Rejects an invalid topic pattern. Private.';
+comment on function _check_pattern is 'Private: rejects an invalid topic pattern.';
 
 -- _check_topic: rejects an invalid topic.
 --
@@ -7325,7 +7208,7 @@ begin
 end
 $$;
 
-comment on function _check_topic is 'Rejects an invalid topic. Private.';
+comment on function _check_topic is 'Private: rejects an invalid topic.';
 
 -- _routes: returns the subscriptions whose pattern matches a topic.
 --
@@ -7380,7 +7263,7 @@ begin
 end
 $$;
 
-comment on function _routes is 'Returns the subscriptions whose pattern matches a topic. Private.';
+comment on function _routes is 'Private: returns the subscriptions whose pattern matches a topic.';
 
 -- publish: adds a job to every queue subscribed to a topic, in the caller's transaction.
 --
@@ -7641,8 +7524,7 @@ begin
 end
 $$;
 
-comment on function _dead_tree_ids is
-  'Returns the given dead jobs and the dead members of their trees. Private.';
+comment on function _dead_tree_ids is 'Private: returns the given dead jobs and the dead members of their trees. Each tree starts at the highest dead ancestor.';
 
 -- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
@@ -7714,8 +7596,7 @@ begin
 end
 $$;
 
-comment on function _lock_dead_jobs is
-  'Locks the given dead jobs, or the oldest n of a queue, and returns sorted ids. Private.';
+comment on function _lock_dead_jobs is 'Private: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.';
 
 -- _lock_dead_trees: extends locked dead jobs to their whole trees and returns sorted ids. Omits
 -- trees that cannot be redriven completely.
@@ -7753,8 +7634,7 @@ begin
 end
 $$;
 
-comment on function _lock_dead_trees is
-  'Extends locked dead jobs to their whole trees and returns sorted ids. Private.';
+comment on function _lock_dead_trees is 'Private: extends locked dead jobs to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
 
 -- blocked_groups: returns the dead jobs that block their group.
 --
@@ -8144,8 +8024,7 @@ begin
 end
 $$;
 
-comment on function _cancel_subtree is
-  'Cancels a job and its descendants, and returns the count. Private.';
+comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
 
 -- _merge_queue_settings: applies and validates changes to the settings of a queue.
 --
@@ -8247,8 +8126,7 @@ begin
 end
 $$;
 
-comment on function _merge_queue_settings is
-  'Applies and validates changes to the settings of a queue. Private.';
+comment on function _merge_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
 
 -- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
 -- are deleted only if `running` is true.
@@ -8296,8 +8174,7 @@ begin
 end
 $$;
 
-comment on function _remove_jobs is
-  'Deletes the jobs of a queue without history, and returns the count. Private.';
+comment on function _remove_jobs is 'Private: deletes the jobs of a queue without history, and returns the count. Running jobs are deleted only if `running` is true.';
 
 -- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
 -- new queue, which gets all defaults.
@@ -8351,8 +8228,7 @@ begin
 end
 $$;
 
-comment on function _reset_queue_settings is
-  'Restores the named settings to their defaults. Private.';
+comment on function _reset_queue_settings is 'Private: restores the named settings to their defaults. Null settings stand for a new queue, which gets all defaults.';
 
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
@@ -9404,9 +9280,7 @@ begin
 end
 $$;
 
-comment on function _apply_grants is
-  'Grants what the recorded capabilities call for, and revokes all other privileges except read '
-  'privileges. Private.';
+comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges except read privileges.';
 
 -- _capability_privileges: returns the privileges that each capability consists of, with objects
 -- written as in _granted_privileges.
@@ -9433,9 +9307,7 @@ as $$
   from _capabilities() c
 $$;
 
-comment on function _capability_privileges is
-  'Returns the privileges that each capability consists of, with objects written as in '
-  '_granted_privileges. Private.';
+comment on function _capability_privileges is 'Private: returns the privileges that each capability consists of, with objects written as in _granted_privileges.';
 
 -- _check_access: rejects an unknown capability, an unknown role, and the owner.
 --
@@ -9466,8 +9338,7 @@ begin
 end
 $$;
 
-comment on function _check_access is
-  'Rejects an unknown capability, an unknown role, and the owner. Private.';
+comment on function _check_access is 'Private: rejects an unknown capability, an unknown role, and the owner.';
 
 -- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
 --
@@ -9514,8 +9385,7 @@ as $$
   where n.nspname = current_schema() and x.grantee <> o.owner
 $$;
 
-comment on function _granted_privileges is
-  'Returns the privileges that roles other than the owner hold in this schema. Private.';
+comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold in this schema.';
 
 -- _is_subscriber: returns whether this installation receives its rows by logical replication.
 --
@@ -9533,8 +9403,7 @@ as $$
     select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass))
 $$;
 
-comment on function _is_subscriber is
-  'Returns whether this installation receives its rows by logical replication. Private.';
+comment on function _is_subscriber is 'Private: returns whether this installation receives its rows by logical replication.';
 
 -- _revoke_reads: revokes the read privileges that a role held only through a capability.
 --
@@ -9570,8 +9439,7 @@ begin
 end
 $$;
 
-comment on function _revoke_reads is
-  'Revokes the read privileges that a role held only through a capability. Private.';
+comment on function _revoke_reads is 'Private: revokes the read privileges that a role held only through a capability.';
 
 -- _sync_access_grants: brings access_grant up to date with the roles and privileges in the catalog.
 --
@@ -9626,8 +9494,7 @@ begin
 end
 $$;
 
-comment on function _sync_access_grants is
-  'Brings access_grant up to date with the roles and privileges in the catalog. Private.';
+comment on function _sync_access_grants is 'Private: brings access_grant up to date with the roles and privileges in the catalog.';
 
 -- grant_access: grants a role the functions and views that _capabilities lists for a capability.
 --
@@ -9721,8 +9588,7 @@ as $$
   where r.grantee <> (select n.nspowner from pg_namespace n where n.nspname = current_schema())
 $$;
 
-comment on function _required_privileges is
-  'Returns the privileges that the recorded capabilities call for. Private.';
+comment on function _required_privileges is 'Private: returns the privileges that the recorded capabilities call for.';
 
 -- _drop_legacy_tables: drops the empty history tables of release 0001.
 --
@@ -9748,8 +9614,7 @@ begin
 end
 $$;
 
-comment on function _drop_legacy_tables is
-  'Drops the empty history tables of release 0001. Private.';
+comment on function _drop_legacy_tables is 'Private: drops the empty history tables of release 0001.';
 
 -- _empty_legacy_tables: returns the history tables of release 0001 that can be dropped.
 --
@@ -9768,8 +9633,7 @@ as $$
     and not _is_subscriber()
 $$;
 
-comment on function _empty_legacy_tables is
-  'Returns the history tables of release 0001 that can be dropped. Private.';
+comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
 
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
 -- their hashes for doctor.
@@ -9796,9 +9660,7 @@ begin
 end
 $$;
 
-comment on function _finish_release is
-  'Applies the recorded capabilities to the functions of a release, and records their hashes for '
-  'doctor. Private.';
+comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor.';
 
 -- _function_hashes: returns the signature of each function and a hash of its definition.
 --
@@ -9823,8 +9685,7 @@ begin
 end
 $$;
 
-comment on function _function_hashes is
-  'Returns the signature of each function and a hash of its definition. Private.';
+comment on function _function_hashes is 'Private: returns the signature of each function and a hash of its definition.';
 
 -- _installation_findings: returns the findings of doctor that _repair fixes.
 --
@@ -9862,8 +9723,7 @@ as $$
   ) f (finding, subject, detail)
 $$;
 
-comment on function _installation_findings is
-  'Returns the findings of doctor that _repair fixes. Private.';
+comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
 
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
@@ -9889,8 +9749,7 @@ begin
 end
 $$;
 
-comment on function _repair is
-  'Restores the privileges and records that a restore or TRUNCATE removed. Private.';
+comment on function _repair is 'Private: restores the privileges and records that a restore or TRUNCATE removed.';
 
 -- _expire_jobs: dead-letters up to n expired jobs of any queue and returns their number.
 --
@@ -9937,8 +9796,7 @@ begin
 end
 $$;
 
-comment on function _expire_jobs is
-  'Dead-letters up to n expired jobs of any queue and returns their number. Private.';
+comment on function _expire_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane.
@@ -9982,8 +9840,7 @@ begin
 end
 $$;
 
-comment on function _expired_leases_past_head is
-  'Returns the expired leases among the first n jobs from a lane''s head. Private.';
+comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
 
 -- _expiry_cursor: returns this session's state for _expire_jobs, as Unix time. Element 1 is where
 -- the next scan starts, and element 2 is when the next full scan is due.
@@ -9998,8 +9855,7 @@ return (nullif(
   current_setting(concat('pgq_sql.expired_', 'queue'::regclass::oid), true), ''
 )::double precision[])[which];
 
-comment on function _expiry_cursor is
-  'Returns this session''s state for _expire_jobs, as Unix time. Private.';
+comment on function _expiry_cursor is 'Private: returns this session''s state for _expire_jobs, as Unix time. Element 1 is where the next scan starts, and element 2 is when the next full scan is due.';
 
 -- _maintain_queue: runs the bounded maintenance of one queue during a claim.
 --
@@ -10094,8 +9950,7 @@ begin
 end
 $$;
 
-comment on function _maintain_queue is
-  'Runs the bounded maintenance of one queue during a claim. Private.';
+comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim.';
 
 -- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
 -- returns 0 before the first time.
@@ -10111,8 +9966,7 @@ return coalesce(nullif(
   current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
   ''), '0')::double precision;
 
-comment on function _next_maintenance_at is
-  'Returns when this session should next maintain a queue, as Unix time. Private.';
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time.';
 
 -- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
 --
@@ -10154,8 +10008,7 @@ begin
 end
 $$;
 
-comment on function _purge_dead_jobs is
-  'Deletes up to n dead jobs older than keep_dead and returns their number. Private.';
+comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than keep_dead and returns their number.';
 
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
 --
@@ -10240,8 +10093,7 @@ begin
 end
 $$;
 
-comment on function _queue_findings is
-  'Returns doctor''s findings about open producers, unswept leases and backlogs. Private.';
+comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
 
 -- _repair_links: removes stale links and repairs the jobs that they affect. It handles up to n of
 -- each kind and returns the number of jobs repaired.
@@ -10331,8 +10183,7 @@ begin
 end
 $$;
 
-comment on function _repair_links is
-  'Removes stale links and repairs the jobs that they affect. Private.';
+comment on function _repair_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
 
 -- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
 --
@@ -10379,8 +10230,7 @@ begin
 end
 $$;
 
-comment on function _snapshot_findings is
-  'Returns doctor''s findings about transactions and slots that delay vacuum. Private.';
+comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions and slots that delay vacuum.';
 
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
@@ -10414,8 +10264,7 @@ begin
 end
 $$;
 
-comment on function _sweep_dropped_queue is
-  'Dead-letters up to n jobs of a dropped queue and returns their number. Private.';
+comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs of a dropped queue and returns their number.';
 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
@@ -10530,8 +10379,7 @@ begin
 end
 $$;
 
-comment on function _sweep_lane is
-  'Recovers a lane''s expired leases and the jobs committed below its head. Private.';
+comment on function _sweep_lane is 'Private: recovers a lane''s expired leases and the jobs committed below its head.';
 
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
@@ -10587,8 +10435,7 @@ begin
 end
 $$;
 
-comment on function _sweep_lanes is
-  'Sweeps the lanes of a queue; returns counts per kind. Private.';
+comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
 
 -- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. It also
 -- dead-letters expired jobs of any queue, and returns a count for each task.
@@ -10637,8 +10484,7 @@ begin
 end
 $$;
 
-comment on function _sweep_queue is
-  'Sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Private.';
+comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. It also dead-letters expired jobs of any queue, and returns a count for each task.';
 
 -- doctor: reports current and impending problems, each with a remedy.
 --
@@ -10845,8 +10691,7 @@ begin
 end
 $$;
 
-comment on function _choose_batch is
-  'Returns the ctids of the jobs that claim_group should claim. Private.';
+comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
 
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
@@ -10990,7 +10835,7 @@ begin
 end
 $$;
 
-comment on function _claim_grouped is 'Claims up to n jobs from a queue with groups. Private.';
+comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
 
 -- _claim_limited: claims as many of n jobs as max_running and rate_limit allow.
 --
@@ -11043,8 +10888,7 @@ begin
 end
 $$;
 
-comment on function _claim_limited is
-  'Claims as many of n jobs as max_running and rate_limit allow. Private.';
+comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
 -- _evaluate_deps: evaluates the prerequisites of jobs and returns how many jobs may run. The others
 -- are parked, or cancelled or held according to on_dead.
@@ -11085,8 +10929,7 @@ begin
 end
 $$;
 
-comment on function _evaluate_deps is
-  'Evaluates the prerequisites of jobs and returns how many jobs may run. Private.';
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs and returns how many jobs may run. The others are parked, or cancelled or held according to on_dead.';
 
 -- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
 --
@@ -11134,8 +10977,7 @@ begin
 end
 $$;
 
-comment on function _evaluate_group_heads is
-  'Evaluates the dependencies of the next jobs in each group. Private.';
+comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
 
 -- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
@@ -11192,8 +11034,7 @@ begin
 end
 $$;
 
-comment on function _evaluate_lane_heads is
-  'Evaluates the dependencies of the next n jobs in each lane of a queue. Private.';
+comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
 
 -- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
 --
@@ -11264,8 +11105,7 @@ begin
 end
 $$;
 
-comment on function _first_in_groups is
-  'Returns the ctid of the next runnable job of each group, for group_limit = 1. Private.';
+comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
 
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
 --
@@ -11277,8 +11117,7 @@ language sql
 stable
 return queue_id # ('throttle'::regclass::bigint << 31);
 
-comment on function _limit_lock_key is
-  'Returns the key of the advisory lock that serializes claims under limits. Private.';
+comment on function _limit_lock_key is 'Private: returns the key of the advisory lock that serializes claims under limits.';
 
 -- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
 --
@@ -11326,8 +11165,7 @@ begin
 end
 $$;
 
-comment on function _lock_group_batch is
-  'Locks up to n consecutive runnable jobs of a group and returns their ctids. Private.';
+comment on function _lock_group_batch is 'Private: locks up to n consecutive runnable jobs of a group and returns their ctids.';
 
 -- _lock_limit_usage: returns the leases and recent starts that count toward a queue's limits. It
 -- returns null if another claim holds the limit lock.
@@ -11410,8 +11248,7 @@ begin
 end
 $$;
 
-comment on function _lock_limit_usage is
-  'Returns the leases and recent starts that count toward a queue''s limits. Private.';
+comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
 
 -- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
 --
@@ -11533,8 +11370,7 @@ begin
 end
 $$;
 
-comment on function _next_in_groups is
-  'Returns the ctids of the jobs that may run next in the given groups. Private.';
+comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
 
 -- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
 --
@@ -11584,8 +11420,7 @@ begin
 end
 $$;
 
-comment on function _order_candidates is
-  'Merges ungrouped jobs (free) and grouped candidates into claim order. Private.';
+comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
 -- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
@@ -11694,8 +11529,7 @@ begin
 end
 $$;
 
-comment on function _scan_candidates is
-  'Scans a queue in claim order until it has enough candidates for n jobs. Private.';
+comment on function _scan_candidates is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
@@ -11728,8 +11562,7 @@ begin
 end
 $$;
 
-comment on function _try_lock_ready is
-  'Locks the first n of the jobs that are claimable and returns their ctids. Private.';
+comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --

@@ -38,7 +38,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _apply_grants is
-  'Grants what the recorded capabilities call for, and revokes all other privileges except read '
-  'privileges. Private.';

@@ -22,7 +22,3 @@ as $$
   select distinct c.capability, '', format('schema %I', current_schema()), 'USAGE'
   from _capabilities() c
 $$;
-
-comment on function _capability_privileges is
-  'Returns the privileges that each capability consists of, with objects written as in '
-  '_granted_privileges. Private.';

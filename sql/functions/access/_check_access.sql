@@ -26,6 +26,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_access is
-  'Rejects an unknown capability, an unknown role, and the owner. Private.';

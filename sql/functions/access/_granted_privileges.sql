@@ -42,6 +42,3 @@ as $$
   cross join lateral aclexplode(o.acl) x
   where n.nspname = current_schema() and x.grantee <> o.owner
 $$;
-
-comment on function _granted_privileges is
-  'Returns the privileges that roles other than the owner hold in this schema. Private.';

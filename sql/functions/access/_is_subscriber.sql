@@ -13,6 +13,3 @@ as $$
   select exists (
     select from pg_subscription_rel s where s.srrelid in ('routine'::regclass, 'job'::regclass))
 $$;
-
-comment on function _is_subscriber is
-  'Returns whether this installation receives its rows by logical replication. Private.';

@@ -15,6 +15,3 @@ as $$
   join _capability_privileges() p on p.capability = r.capability
   where r.grantee <> (select n.nspowner from pg_namespace n where n.nspname = current_schema())
 $$;
-
-comment on function _required_privileges is
-  'Returns the privileges that the recorded capabilities call for. Private.';

@@ -31,6 +31,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _revoke_reads is
-  'Revokes the read privileges that a role held only through a capability. Private.';

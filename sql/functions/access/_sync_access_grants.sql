@@ -50,6 +50,3 @@ begin
   where a.table_oid is distinct from a.tableoid;
 end
 $$;
-
-comment on function _sync_access_grants is
-  'Brings access_grant up to date with the roles and privileges in the catalog. Private.';

@@ -31,6 +31,3 @@ begin
   return _lock_group_batch(target, key, tail, n);
 end
 $$;
-
-comment on function _choose_batch is
-  'Returns the ctids of the jobs that claim_group should claim. Private.';

@@ -139,5 +139,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _claim_grouped is 'Claims up to n jobs from a queue with groups. Private.';

@@ -48,6 +48,3 @@ begin
   select * from claimed;
 end
 $$;
-
-comment on function _claim_limited is
-  'Claims as many of n jobs as max_running and rate_limit allow. Private.';

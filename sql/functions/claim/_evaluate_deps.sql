@@ -36,6 +36,3 @@ begin
   return free;
 end
 $$;
-
-comment on function _evaluate_deps is
-  'Evaluates the prerequisites of jobs and returns how many jobs may run. Private.';

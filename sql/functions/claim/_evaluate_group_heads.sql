@@ -43,6 +43,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _evaluate_group_heads is
-  'Evaluates the dependencies of the next jobs in each group. Private.';

@@ -52,6 +52,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _evaluate_lane_heads is
-  'Evaluates the dependencies of the next n jobs in each lane of a queue. Private.';

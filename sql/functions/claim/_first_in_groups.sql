@@ -66,6 +66,3 @@ begin
     null, tail, clock, null);
 end
 $$;
-
-comment on function _first_in_groups is
-  'Returns the ctid of the next runnable job of each group, for group_limit = 1. Private.';

@@ -7,6 +7,3 @@ returns bigint
 language sql
 stable
 return queue_id # ('throttle'::regclass::bigint << 31);
-
-comment on function _limit_lock_key is
-  'Returns the key of the advisory lock that serializes claims under limits. Private.';

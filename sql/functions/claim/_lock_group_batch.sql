@@ -43,6 +43,3 @@ begin
     where u.ctid is distinct from locked[u.idx]), n)];
 end
 $$;
-
-comment on function _lock_group_batch is
-  'Locks up to n consecutive runnable jobs of a group and returns their ctids. Private.';

@@ -78,6 +78,3 @@ begin
   return state;
 end
 $$;
-
-comment on function _lock_limit_usage is
-  'Returns the leases and recent starts that count toward a queue''s limits. Private.';

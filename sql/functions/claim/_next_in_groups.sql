@@ -117,6 +117,3 @@ begin
   return heads;
 end
 $$;
-
-comment on function _next_in_groups is
-  'Returns the ctids of the jobs that may run next in the given groups. Private.';

@@ -45,6 +45,3 @@ begin
   );
 end
 $$;
-
-comment on function _order_candidates is
-  'Merges ungrouped jobs (free) and grouped candidates into claim order. Private.';

@@ -104,6 +104,3 @@ begin
   enough := found >= wanted or cardinality(groups) >= max_groups;
 end
 $$;
-
-comment on function _scan_candidates is
-  'Scans a queue in claim order until it has enough candidates for n jobs. Private.';

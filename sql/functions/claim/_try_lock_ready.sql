@@ -28,6 +28,3 @@ begin
     limit n);
 end
 $$;
-
-comment on function _try_lock_ready is
-  'Locks the first n of the jobs that are claimable and returns their ctids. Private.';

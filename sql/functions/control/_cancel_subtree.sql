@@ -69,6 +69,3 @@ begin
   return cardinality(ended)::bigint;
 end
 $$;
-
-comment on function _cancel_subtree is
-  'Cancels a job and its descendants, and returns the count. Private.';

@@ -97,6 +97,3 @@ begin
   return s;
 end
 $$;
-
-comment on function _merge_queue_settings is
-  'Applies and validates changes to the settings of a queue. Private.';

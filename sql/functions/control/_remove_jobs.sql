@@ -43,6 +43,3 @@ begin
   return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
-
-comment on function _remove_jobs is
-  'Deletes the jobs of a queue without history, and returns the count. Private.';

@@ -49,6 +49,3 @@ begin
     where settings.id is null or d.key = any (reset)));
 end
 $$;
-
-comment on function _reset_queue_settings is
-  'Restores the named settings to their defaults. Private.';

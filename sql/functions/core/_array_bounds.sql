@@ -12,6 +12,3 @@ begin
   return case when items is not null then coalesce(array_dims(items), '[1:]') end;
 end
 $$;
-
-comment on function _array_bounds is
-  'Returns array_dims, but ''[1:]'' for an empty array. Private.';

@@ -17,6 +17,3 @@ begin
     select elements[p.idx] from unnest(indexes) with ordinality p (idx, n) order by p.n);
 end
 $$;
-
-comment on function _array_select is
-  'Returns the elements at the given indexes, in that order. Private.';

@@ -14,6 +14,3 @@ language sql
 immutable
 return case when dedup_key is not null or awaited
   then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
-
-comment on function _cleanup_item is
-  'Returns the dedup key and group slot to release for a job, or null. Private.';

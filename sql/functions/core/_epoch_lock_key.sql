@@ -7,6 +7,3 @@ returns bigint
 language sql
 stable
 return 'timeline'::regclass::bigint << 31;
-
-comment on function _epoch_lock_key is
-  'Returns the key of the advisory lock that protects a change of the epoch. Private.';

@@ -26,5 +26,3 @@ begin
       hint = 'Create it with create_queue.';
 end
 $$;
-
-comment on function _find_queue is 'Returns the current version of the named queue. Private.';

@@ -7,5 +7,3 @@ returns bigint
 language sql
 immutable
 return queue_id << 16;
-
-comment on function _first_lane is 'Returns the lowest possible lane id of a queue. Private.';

@@ -10,6 +10,3 @@ returns interval
 language sql
 immutable
 return make_interval(secs => date_part('epoch', duration));
-
-comment on function _fixed_interval is
-  'Converts a duration to hours, minutes and seconds. Private.';

@@ -7,6 +7,3 @@ returns interval
 language sql
 immutable
 return case when isfinite(duration) then _fixed_interval(duration) else duration end;
-
-comment on function _fixed_interval_or_inf is
-  'Applies _fixed_interval unless the duration is infinite. Private.';

@@ -35,6 +35,3 @@ begin
   perform set_config(_setting_name('timeline'), here::text, false);
 end
 $$;
-
-comment on function _handle_failover is
-  'Starts a new epoch if the server''s WAL timeline has changed. Private.';

@@ -7,6 +7,3 @@ returns boolean
 language sql
 immutable
 return turn >= _turn_parked_group();
-
-comment on function _is_parked is
-  'Returns whether job.turn is one of the two parked states, or null if it is null. Private.';

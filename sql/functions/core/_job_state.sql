@@ -31,6 +31,3 @@ begin
   return coalesce(state, 'gone');
 end
 $$;
-
-comment on function _job_state is
-  'Returns running, waiting, suspended, scheduled, ready or gone for a job. Private.';

@@ -7,5 +7,3 @@ returns bigint
 language sql
 immutable
 return (queue_id << 16) + (priority::bigint + 32768);
-
-comment on function _lane_id is 'Returns the id of the lane for a queue and a priority. Private.';

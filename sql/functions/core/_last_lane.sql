@@ -7,5 +7,3 @@ returns bigint
 language sql
 immutable
 return (queue_id << 16) + 65535;
-
-comment on function _last_lane is 'Returns the highest possible lane id of a queue. Private.';

@@ -18,6 +18,3 @@ begin
   lock table queue in share row exclusive mode;
 end
 $$;
-
-comment on function _lock_queue_table is
-  'Serializes transactions that create, alter or drop queues. Private.';

@@ -17,6 +17,3 @@ begin
   return 'gone';
 end
 $$;
-
-comment on function _lost_or_gone is
-  'Returns the outcome for a stale lease: lost if the job is live, else gone. Private.';

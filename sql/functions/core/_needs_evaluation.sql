@@ -8,6 +8,3 @@ returns boolean
 language sql
 immutable
 return (linked and children is null) is true;
-
-comment on function _needs_evaluation is
-  'Returns whether a job has links that no claim has evaluated yet. Private.';

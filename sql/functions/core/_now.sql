@@ -9,6 +9,3 @@ returns timestamptz
 language sql
 volatile
 return clock_timestamp();
-
-comment on function _now is
-  'Returns the time used for all leases, run times and watermarks. Private.';

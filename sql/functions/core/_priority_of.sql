@@ -7,5 +7,3 @@ returns integer
 language sql
 immutable
 return ((lane_id & 65535) - 32768)::integer;
-
-comment on function _priority_of is 'Returns the priority of a lane. Private.';

@@ -8,5 +8,3 @@ returns bigint
 language sql
 immutable
 return lane_id >> 16;
-
-comment on function _queue_of is 'Returns the id of the queue that a lane belongs to. Private.';

@@ -17,6 +17,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _require_read_committed is
-  'Rejects any isolation level other than READ COMMITTED. Private.';

@@ -9,6 +9,3 @@ returns text
 language sql
 stable
 return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
-
-comment on function _setting_name is
-  'Returns the name of a session setting that belongs to this installation. Private.';

@@ -16,6 +16,3 @@ begin
   return setval('epoch', greatest(coalesce(pg_sequence_last_value('epoch'), 0) + step, at_least));
 end
 $$;
-
-comment on function _start_epoch is
-  'Raises the epoch, skips a million job ids, and returns the new epoch. Private.';

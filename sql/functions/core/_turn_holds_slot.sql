@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return 1;
-
-comment on function _turn_holds_slot is
-  'Returns job.turn for a job that holds a slot of its group. Private.';

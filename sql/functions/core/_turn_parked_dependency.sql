@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return 4;
-
-comment on function _turn_parked_dependency is
-  'Returns job.turn for a job that is parked until another job ends. Private.';

@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return 3;
-
-comment on function _turn_parked_group is
-  'Returns job.turn for a job that is parked until its group has a free slot. Private.';

@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return 0;
-
-comment on function _turn_queued is
-  'Returns job.turn for a job that is at its original position, or is suspended. Private.';

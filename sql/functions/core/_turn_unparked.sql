@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return 2;
-
-comment on function _turn_unparked is
-  'Returns job.turn for a job that is back in its lane with a new run_at. Private.';

@@ -19,5 +19,3 @@ exception
     return 0::bigint;
 end
 $$;
-
-comment on function _wal_timeline is 'Returns the server''s WAL timeline, counted from 0. Private.';

@@ -8,6 +8,3 @@ returns boolean
 language sql
 stable
 return xmin = pg_current_xact_id()::xid;
-
-comment on function _written_by_this_xact is
-  'Returns whether xmin is the current top-level transaction. Private.';

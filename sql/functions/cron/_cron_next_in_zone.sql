@@ -55,6 +55,3 @@ begin
   return run;
 end
 $$;
-
-comment on function _cron_next_in_zone is
-  'Returns the next time at which a cron expression matches in a time zone, or null. Private.';

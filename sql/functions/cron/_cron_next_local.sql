@@ -54,6 +54,3 @@ begin
   return null;
 end
 $$;
-
-comment on function _cron_next_local is
-  'Returns the next local time at which a cron expression matches, or null. Private.';

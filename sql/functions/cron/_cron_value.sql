@@ -7,6 +7,3 @@ returns integer
 language sql
 immutable
 return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
-
-comment on function _cron_value is
-  'Converts a number or name in a cron field to its value, or null if unknown. Private.';

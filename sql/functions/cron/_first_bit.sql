@@ -10,6 +10,3 @@ return case
   when mask >> start <> 0
     then start + bit_count((((mask >> start) & -(mask >> start)) - 1)::bit(64))::integer
 end;
-
-comment on function _first_bit is
-  'Returns the position of the lowest set bit at or after start, or null. Private.';

@@ -48,6 +48,3 @@ begin
     || (fields[1] like '*%' or masks[2] = 16777215)::integer::bigint;
 end
 $$;
-
-comment on function _parse_cron is
-  'Parses a cron expression into five bit masks and two flags. Private.';

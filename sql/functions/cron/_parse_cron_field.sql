@@ -68,6 +68,3 @@ begin
   return case when field_number = 5 then (mask | (mask >> 7)) & 127 else mask end;
 end
 $$;
-
-comment on function _parse_cron_field is
-  'Returns the values of one cron field as a bit mask. Private.';

@@ -24,6 +24,3 @@ begin
   return until;
 end
 $$;
-
-comment on function _utc_offset_change is
-  'Returns the time at which a time zone changes its UTC offset. Private.';

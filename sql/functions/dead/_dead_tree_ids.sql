@@ -53,6 +53,3 @@ begin
     else members end;
 end
 $$;
-
-comment on function _dead_tree_ids is
-  'Returns the given dead jobs and the dead members of their trees. Private.';

@@ -67,6 +67,3 @@ begin
   return ids;
 end
 $$;
-
-comment on function _lock_dead_jobs is
-  'Locks the given dead jobs, or the oldest n of a queue, and returns sorted ids. Private.';

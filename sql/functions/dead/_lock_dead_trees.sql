@@ -33,6 +33,3 @@ begin
     order by d.id);
 end
 $$;
-
-comment on function _lock_dead_trees is
-  'Extends locked dead jobs to their whole trees and returns sorted ids. Private.';

@@ -46,6 +46,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _assign_key is
-  'Records the job that holds a dedup key, and opens its window at `since`. Private.';

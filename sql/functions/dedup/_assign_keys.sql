@@ -58,6 +58,3 @@ begin
   order by u.ordinal;
 end
 $$;
-
-comment on function _assign_keys is
-  'Assigns dedup keys to newly inserted jobs and returns the result of enqueue_many. Private.';

@@ -15,6 +15,3 @@ language sql
 immutable
 return case when least(clock + quiet, deadline) > clock then least(clock + quiet, deadline)
   else least(clock, old_run_at) end;
-
-comment on function _debounce_run_at is
-  'Returns the end of the quiet period or the deadline, whichever is earlier. Private.';

@@ -29,6 +29,3 @@ begin
   return deleted;
 end
 $$;
-
-comment on function _delete_for_replace is
-  'Deletes and returns a job that is about to be replaced. Private.';

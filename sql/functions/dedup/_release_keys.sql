@@ -33,5 +33,3 @@ begin
   ));
 end
 $$;
-
-comment on function _release_keys is 'Deletes the dedup keys of deleted jobs. Private.';

@@ -69,6 +69,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _reserve_key is
-  'Reserves a dedup key and returns null, or returns the job that holds the key. Private.';

@@ -32,6 +32,3 @@ begin
   order by k.holder, u.ordinal;
 end
 $$;
-
-comment on function _reserve_keys is
-  'Reserves the dedup keys of a batch and returns the holder of each item''s key. Private.';

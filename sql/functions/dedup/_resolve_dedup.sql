@@ -45,6 +45,3 @@ begin
   return null;
 end
 $$;
-
-comment on function _resolve_dedup is
-  'Decides whether a job with a dedup key is new, a replacement or a duplicate. Private.';

@@ -58,6 +58,3 @@ begin
   return removed;
 end
 $$;
-
-comment on function _sweep_keys is
-  'Deletes up to n dedup keys whose window has ended, and returns the count. Private.';

@@ -36,6 +36,3 @@ begin
   return found;
 end
 $$;
-
-comment on function _transfer_key is
-  'Takes a dedup key from a running job and reserves it for a new job. Private.';

@@ -14,5 +14,3 @@ begin
   return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
 end
 $$;
-
-comment on function _was_claimed is 'Returns whether a job has ever been claimed. Private.';

@@ -63,6 +63,3 @@ begin
     where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
 end
 $$;
-
-comment on function _add_dependencies is
-  'Makes newly inserted jobs wait for the jobs in depends_on. Private.';

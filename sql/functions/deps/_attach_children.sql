@@ -45,6 +45,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _attach_children is
-  'Makes newly inserted jobs the children of a live job. Private.';

@@ -20,5 +20,3 @@ begin
   return true;
 end
 $$;
-
-comment on function _defer_link_flag is 'Schedules _flag_linked for a job at commit. Private.';

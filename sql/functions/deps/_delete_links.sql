@@ -18,6 +18,3 @@ begin
     select x.ctid from link x where x.job_id = any (ids) for update skip locked));
 end
 $$;
-
-comment on function _delete_links is
-  'Deletes the links from permanently ended jobs to their children and dependencies. Private.';

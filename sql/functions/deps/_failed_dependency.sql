@@ -23,6 +23,3 @@ begin
     limit 1);
 end
 $$;
-
-comment on function _failed_dependency is
-  'Returns a dead or cancelled job that prevents this job from running, or null. Private.';

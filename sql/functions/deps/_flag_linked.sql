@@ -49,6 +49,3 @@ begin
   perform _park_dependents(alive);
 end
 $$;
-
-comment on function _flag_linked is
-  'Sets job.linked, so that claims evaluate the jobs and settling updates their links. Private.';

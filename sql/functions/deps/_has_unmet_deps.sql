@@ -25,6 +25,3 @@ begin
     or _failed_dependency(_has_unmet_deps.job_id, on_dead) is not null;
 end
 $$;
-
-comment on function _has_unmet_deps is
-  'Returns whether an unfinished or failed job prevents this job from running. Private.';

@@ -7,6 +7,3 @@ returns bigint
 language sql
 stable
 return 'link'::regclass::bigint << 31;
-
-comment on function _link_lock_key is
-  'Returns the key of the advisory lock held by transactions that used depends_on. Private.';

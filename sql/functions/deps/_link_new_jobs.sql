@@ -47,6 +47,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _link_new_jobs is
-  'Sets the parent, dependencies and on_dead of newly inserted jobs. Private.';

@@ -71,6 +71,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _park_dependents is
-  'Parks those of the jobs that have an unfinished child or dependency. Private.';

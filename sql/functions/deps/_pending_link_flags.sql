@@ -10,6 +10,3 @@ language sql
 stable
 return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
   || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
-
-comment on function _pending_link_flags is
-  'Returns the jobs that this transaction will flag at commit, or null. Private.';

@@ -64,6 +64,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _record_link_outcome is
-  'Records the outcome of ended jobs in their links and unparks dependents. Private.';

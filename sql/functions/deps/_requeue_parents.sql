@@ -52,6 +52,3 @@ begin
   return ended;
 end
 $$;
-
-comment on function _requeue_parents is
-  'Reinserts acked jobs that have unfinished children, and returns the other jobs. Private.';

@@ -41,6 +41,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _require_live_jobs is
-  'Checks that all the jobs are live and returns their ids in ascending order. Private.';

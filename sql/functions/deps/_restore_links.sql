@@ -39,6 +39,3 @@ begin
     select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
 end
 $$;
-
-comment on function _restore_links is
-  'Reconnects redriven jobs to their parents, dependents and prerequisites. Private.';

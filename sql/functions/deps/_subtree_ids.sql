@@ -33,6 +33,3 @@ begin
     order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id);
 end
 $$;
-
-comment on function _subtree_ids is
-  'Returns the jobs and all their live descendants, in lock order. Private.';

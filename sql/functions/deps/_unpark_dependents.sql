@@ -53,6 +53,3 @@ begin
   perform _notify_job_queues(waiting);
 end
 $$;
-
-comment on function _unpark_dependents is
-  'Unparks the jobs that are parked or held on one of the given jobs. Private.';

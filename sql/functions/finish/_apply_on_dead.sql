@@ -45,6 +45,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _apply_on_dead is
-  'Cancels or holds jobs with a failed child or dependency, according to on_dead. Private.';

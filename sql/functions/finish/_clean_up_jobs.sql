@@ -34,6 +34,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _clean_up_jobs is
-  'Updates the links, dedup keys and groups of jobs that were just deleted. Private.';

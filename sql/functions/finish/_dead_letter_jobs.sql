@@ -65,6 +65,3 @@ begin
   return moved;
 end
 $$;
-
-comment on function _dead_letter_jobs is
-  'Moves jobs to dead_job or to a dead-letter queue and returns their number. Private.';

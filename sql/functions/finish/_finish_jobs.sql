@@ -75,6 +75,3 @@ begin
   where e.keep_done is not null;
 end
 $$;
-
-comment on function _finish_jobs is
-  'Cleans up after acked or cancelled jobs and writes their history. Private.';

@@ -103,6 +103,3 @@ begin
   return coalesce(cardinality(gone), 0)::bigint;
 end
 $$;
-
-comment on function _move_to_dead is
-  'Replaces jobs with dead letters or dead_job rows and returns their number. Private.';

@@ -18,6 +18,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _release_keys_and_slots is
-  'Releases the dedup keys and group slots of deleted jobs. Private.';

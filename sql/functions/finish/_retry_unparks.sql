@@ -38,5 +38,3 @@ begin
     + case when items is null then 0 else _unpark_group_jobs(items) end;
 end
 $$;
-
-comment on function _retry_unparks is 'Retries up to n unparks recorded in passed_over. Private.';

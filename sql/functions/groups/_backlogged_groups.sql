@@ -66,6 +66,3 @@ begin
   limit 250;
 end
 $$;
-
-comment on function _backlogged_groups is
-  'Returns up to 250 groups whose due jobs may be unable to run, in claim order. Private.';

@@ -30,6 +30,3 @@ begin
   );
 end
 $$;
-
-comment on function _blocked_in_group is
-  'Returns whether a retried or released job must wait for another in its group. Private.';

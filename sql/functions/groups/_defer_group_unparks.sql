@@ -52,6 +52,3 @@ begin
   limit n;
 end
 $$;
-
-comment on function _defer_group_unparks is
-  'Records up to n groups that have both parked jobs and a free slot. Private.';

@@ -27,6 +27,3 @@ begin
   );
 end
 $$;
-
-comment on function _excess_slot_holders is
-  'Returns the slot holders beyond a group''s limit that can be parked. Private.';

@@ -39,6 +39,3 @@ begin
   );
 end
 $$;
-
-comment on function _free_slots is
-  'Returns the number of a group''s slots not taken by holders or due unparked jobs. Private.';

@@ -9,6 +9,3 @@ returns bigint
 language sql
 stable
 return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
-
-comment on function _group_lock_key is
-  'Returns the key of the advisory lock under which a claim assigns a group''s slots. Private.';

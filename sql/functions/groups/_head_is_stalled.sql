@@ -33,6 +33,3 @@ begin
         offset 0));
 end
 $$;
-
-comment on function _head_is_stalled is
-  'Returns whether an unclaimed job of a group has been a lane''s head for a second. Private.';

@@ -91,6 +91,3 @@ begin
   return changed;
 end
 $$;
-
-comment on function _park_group_backlog is
-  'Parks the due jobs of groups without a free slot, so that claims skip them. Private.';

@@ -59,6 +59,3 @@ begin
   return found;
 end
 $$;
-
-comment on function _park_group_jobs is
-  'Parks the due jobs of one group and returns whether there were any. Private.';

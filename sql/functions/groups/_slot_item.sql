@@ -7,6 +7,3 @@ returns loose_end
 language sql
 immutable
 return row(0, queue_id, null, group_key, true)::loose_end;
-
-comment on function _slot_item is
-  'Returns a cleanup item for one free slot of a group, for _unpark_group_jobs. Private.';

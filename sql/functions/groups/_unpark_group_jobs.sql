@@ -75,6 +75,3 @@ begin
   return cardinality(ids)::bigint;
 end
 $$;
-
-comment on function _unpark_group_jobs is
-  'Unparks the next jobs of the groups named in items and returns their number. Private.';

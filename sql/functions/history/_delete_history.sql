@@ -32,7 +32,3 @@ begin
   return days;
 end
 $$;
-
-comment on function _delete_history is
-  'Deletes up to 100,000 rows that expired before today from a history partition, and returns the '
-  'number of days that they belonged to. Private.';

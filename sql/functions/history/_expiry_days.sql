@@ -24,7 +24,3 @@ begin
   return case when first_day is not null then daterange(first_day, last_day, '[]') end;
 end
 $$;
-
-comment on function _expiry_days is
-  'Returns the range of days (UTC) on which the rows of a history partition expire, or null if it '
-  'is empty. Private.';

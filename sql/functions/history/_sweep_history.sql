@@ -63,7 +63,3 @@ begin
   return removed;
 end
 $$;
-
-comment on function _sweep_history is
-  'Removes history that expired before today (UTC), and returns the number of days removed. '
-  'Private.';

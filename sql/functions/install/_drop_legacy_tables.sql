@@ -21,6 +21,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _drop_legacy_tables is
-  'Drops the empty history tables of release 0001. Private.';

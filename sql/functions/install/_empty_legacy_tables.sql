@@ -14,6 +14,3 @@ as $$
     and pg_relation_size(i.inhrelid) = 0
     and not _is_subscriber()
 $$;
-
-comment on function _empty_legacy_tables is
-  'Returns the history tables of release 0001 that can be dropped. Private.';

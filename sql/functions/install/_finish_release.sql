@@ -22,7 +22,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _finish_release is
-  'Applies the recorded capabilities to the functions of a release, and records their hashes for '
-  'doctor. Private.';

@@ -20,6 +20,3 @@ begin
     select c.relnamespace from pg_class c where c.oid = 'routine'::regclass);
 end
 $$;
-
-comment on function _function_hashes is
-  'Returns the signature of each function and a hash of its definition. Private.';

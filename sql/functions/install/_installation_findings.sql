@@ -33,6 +33,3 @@ as $$
     where not exists (select from routine) and not _is_subscriber()
   ) f (finding, subject, detail)
 $$;
-
-comment on function _installation_findings is
-  'Returns the findings of doctor that _repair fixes. Private.';

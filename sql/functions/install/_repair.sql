@@ -21,6 +21,3 @@ begin
   perform _drop_legacy_tables();
 end
 $$;
-
-comment on function _repair is
-  'Restores the privileges and records that a restore or TRUNCATE removed. Private.';

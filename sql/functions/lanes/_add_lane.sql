@@ -26,5 +26,3 @@ begin
       and (l.linked or not _add_lane.linked));
 end
 $$;
-
-comment on function _add_lane is 'Inserts a lane unless it exists with the given flags. Private.';

@@ -60,6 +60,3 @@ begin
   ));
 end
 $$;
-
-comment on function _advance_tail is
-  'Appends the watermark that ends a lane sweep, and prunes old watermarks. Private.';

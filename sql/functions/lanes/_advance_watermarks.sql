@@ -78,6 +78,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _advance_watermarks is
-  'Advances the head of each lane of a queue in which claims have progressed. Private.';

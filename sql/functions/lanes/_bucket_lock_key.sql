@@ -7,6 +7,3 @@ returns bigint
 language sql
 stable
 return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
-
-comment on function _bucket_lock_key is
-  'Returns the advisory lock key for the producers of a lane in one time bucket. Private.';

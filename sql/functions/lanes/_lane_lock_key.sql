@@ -9,6 +9,3 @@ returns bigint
 language sql
 stable
 return lane_id # ('lane'::regclass::bigint << 31);
-
-comment on function _lane_lock_key is
-  'Returns the key of the advisory lock that every open producer of a lane holds. Private.';

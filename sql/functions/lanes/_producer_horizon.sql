@@ -32,6 +32,3 @@ begin
   return greatest(since, bucket);
 end
 $$;
-
-comment on function _producer_horizon is
-  'Returns the time before which no producer of a lane can still commit a job. Private.';

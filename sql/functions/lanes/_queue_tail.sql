@@ -19,6 +19,3 @@ begin
   );
 end
 $$;
-
-comment on function _queue_tail is
-  'Returns a lower bound on run_at for all committed and uncommitted jobs of a queue. Private.';

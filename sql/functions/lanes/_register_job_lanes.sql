@@ -24,6 +24,3 @@ begin
   return _now();
 end
 $$;
-
-comment on function _register_job_lanes is
-  'Calls _register_producer for the lanes of the jobs and returns a safe run_at. Private.';

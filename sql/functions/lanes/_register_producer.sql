@@ -41,6 +41,3 @@ begin
   return clock;
 end
 $$;
-
-comment on function _register_producer is
-  'Registers the transaction as a producer of a lane and returns a safe run_at. Private.';

@@ -7,6 +7,3 @@ returns timestamptz
 language sql
 immutable
 return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
-
-comment on function _time_bucket is
-  'Returns the start of the 100 ms bucket that contains an instant. Private.';

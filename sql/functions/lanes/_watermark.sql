@@ -18,5 +18,3 @@ stable
 as $$
   select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
 $$;
-
-comment on function _watermark is 'Returns the current watermark of a lane, if any. Private.';

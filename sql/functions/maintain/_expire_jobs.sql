@@ -42,6 +42,3 @@ begin
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'expired') end;
 end
 $$;
-
-comment on function _expire_jobs is
-  'Dead-letters up to n expired jobs of any queue and returns their number. Private.';

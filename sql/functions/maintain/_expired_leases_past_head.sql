@@ -39,6 +39,3 @@ begin
     where x.lease_until <= clock);
 end
 $$;
-
-comment on function _expired_leases_past_head is
-  'Returns the expired leases among the first n jobs from a lane''s head. Private.';

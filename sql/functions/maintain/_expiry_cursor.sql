@@ -10,6 +10,3 @@ stable
 return (nullif(
   current_setting(concat('pgq_sql.expired_', 'queue'::regclass::oid), true), ''
 )::double precision[])[which];
-
-comment on function _expiry_cursor is
-  'Returns this session''s state for _expire_jobs, as Unix time. Private.';

@@ -90,6 +90,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _maintain_queue is
-  'Runs the bounded maintenance of one queue during a claim. Private.';

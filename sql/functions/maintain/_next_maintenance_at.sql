@@ -11,6 +11,3 @@ stable
 return coalesce(nullif(
   current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
   ''), '0')::double precision;
-
-comment on function _next_maintenance_at is
-  'Returns when this session should next maintain a queue, as Unix time. Private.';

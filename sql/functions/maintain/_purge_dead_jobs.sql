@@ -37,6 +37,3 @@ begin
   return purged;
 end
 $$;
-
-comment on function _purge_dead_jobs is
-  'Deletes up to n dead jobs older than keep_dead and returns their number. Private.';

@@ -80,6 +80,3 @@ begin
   where q.current and s.oldest_ready > interval '5 minutes';
 end
 $$;
-
-comment on function _queue_findings is
-  'Returns doctor''s findings about open producers, unswept leases and backlogs. Private.';

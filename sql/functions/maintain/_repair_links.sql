@@ -85,6 +85,3 @@ begin
   return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;
-
-comment on function _repair_links is
-  'Removes stale links and repairs the jobs that they affect. Private.';

@@ -42,6 +42,3 @@ begin
   where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
 end
 $$;
-
-comment on function _snapshot_findings is
-  'Returns doctor''s findings about transactions and slots that delay vacuum. Private.';

@@ -29,6 +29,3 @@ begin
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
 $$;
-
-comment on function _sweep_dropped_queue is
-  'Dead-letters up to n jobs of a dropped queue and returns their number. Private.';

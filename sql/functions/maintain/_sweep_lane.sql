@@ -110,6 +110,3 @@ begin
   perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
 end
 $$;
-
-comment on function _sweep_lane is
-  'Recovers a lane''s expired leases and the jobs committed below its head. Private.';

@@ -51,6 +51,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _sweep_lanes is
-  'Sweeps the lanes of a queue; returns counts per kind. Private.';

@@ -44,6 +44,3 @@ begin
   stranded := _retry_unparks(queue_id, n);
 end
 $$;
-
-comment on function _sweep_queue is
-  'Sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Private.';

@@ -8,6 +8,3 @@ returns text
 language sql
 stable
 return format('pgq_%s_%s', 'queue'::regclass::oid::bigint, queue_id);
-
-comment on function _channel is
-  'Returns the notification channel of a queue, pgq_<oid>_<queue id>. Private.';

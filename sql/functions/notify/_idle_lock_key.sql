@@ -7,6 +7,3 @@ returns bigint
 language sql
 stable
 return queue_id # ('queue'::regclass::bigint << 31);
-
-comment on function _idle_lock_key is
-  'Returns the key of the advisory lock that idle consumers of a queue hold. Private.';

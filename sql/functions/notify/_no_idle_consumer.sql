@@ -10,6 +10,3 @@ language sql
 volatile
 return pg_try_advisory_lock(_idle_lock_key(queue_id))
   and pg_advisory_unlock(_idle_lock_key(queue_id));
-
-comment on function _no_idle_consumer is
-  'Returns true only if no consumer of the queue is idle. Private.';

@@ -29,6 +29,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _notify_if_idle is
-  'Sends a notification if the queue has an idle consumer and notify is on. Private.';

@@ -26,6 +26,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _notify_job_queues is
-  'Notifies the idle consumers of those jobs that are due within a minute. Private.';

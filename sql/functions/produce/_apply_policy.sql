@@ -39,6 +39,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _apply_policy is
-  'Derives the dedup key and group key of a job from its queue''s policy. Private.';

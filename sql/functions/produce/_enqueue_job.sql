@@ -116,5 +116,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _enqueue_job is 'Inserts, replaces or deduplicates one job. Private.';

@@ -79,6 +79,3 @@ begin
   return ids;
 end
 $$;
-
-comment on function _insert_jobs is
-  'Inserts a nonempty batch of jobs in one statement and returns their ids. Private.';

@@ -36,5 +36,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _tree_nodes is 'Returns the nodes of a JSON job tree, parents first. Private.';

@@ -27,6 +27,3 @@ begin
   perform _check_choice('overlap', overlap, '{allow,skip}');
 end
 $$;
-
-comment on function _check_schedule is
-  'Validates the name and the misfire and overlap options of a schedule. Private.';

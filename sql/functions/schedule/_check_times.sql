@@ -47,6 +47,3 @@ begin
       hint = 'Use UTC or an IANA name such as Europe/Berlin; see pg_timezone_names.';
 end
 $$;
-
-comment on function _check_times is
-  'Validates the cron expression, interval and time zone of a schedule. Private.';

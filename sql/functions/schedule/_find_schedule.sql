@@ -23,6 +23,3 @@ begin
   return found_schedule;
 end
 $$;
-
-comment on function _find_schedule is
-  'Locks and returns the schedule with the given name. Private.';

@@ -62,6 +62,3 @@ begin
   return enqueued;
 end
 $$;
-
-comment on function _fire_schedule is
-  'Enqueues up to n jobs for the due ticks of a schedule, and returns the count. Private.';

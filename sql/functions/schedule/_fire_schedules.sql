@@ -54,6 +54,3 @@ begin
   return enqueued;
 end
 $$;
-
-comment on function _fire_schedules is
-  'Enqueues up to n jobs for due schedules, and returns the count. Private.';

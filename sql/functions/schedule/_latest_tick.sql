@@ -32,5 +32,3 @@ begin
   return tick;
 end
 $$;
-
-comment on function _latest_tick is 'Returns the last tick at or before `until`. Private.';

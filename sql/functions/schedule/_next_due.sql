@@ -22,5 +22,3 @@ begin
     limit 1);
 end
 $$;
-
-comment on function _next_due is 'Returns when the next schedule of a queue is due. Private.';

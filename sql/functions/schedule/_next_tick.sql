@@ -16,6 +16,3 @@ return coalesce(
   case when every is null then _cron_next_in_zone(times, timezone, after)
     else date_bin(every, after, 'epoch') + every end,
   'infinity');
-
-comment on function _next_tick is
-  'Returns the first tick after a given time, or infinity if there is none. Private.';

@@ -28,6 +28,3 @@ begin
   group by s.queue;
 end
 $$;
-
-comment on function _schedule_findings is
-  'Returns the findings of doctor about schedules. Private.';

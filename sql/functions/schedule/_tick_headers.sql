@@ -9,6 +9,3 @@ language sql
 stable
 return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
-
-comment on function _tick_headers is
-  'Adds the schedule name and the tick to a job''s headers. Private.';

@@ -40,5 +40,3 @@ begin
   return make_interval(secs => least(wait, 9007199254.74));
 end
 $$;
-
-comment on function _backoff is 'Returns the retry delay after a failed attempt. Private.';

@@ -24,6 +24,3 @@ begin
   for update;
 end
 $$;
-
-comment on function _lock_batch is
-  'Locks the jobs of a batch in id order before it is settled in slices. Private.';

@@ -26,6 +26,3 @@ begin
     where octet_length(u.result::text) > l.max_payload);
 end
 $$;
-
-comment on function _oversized_results is
-  'Returns the jobs whose result would be stored and exceeds max_payload. Private.';

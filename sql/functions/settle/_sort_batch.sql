@@ -30,6 +30,3 @@ begin
   from unnest(job_ids) with ordinality x(id, idx);
 end
 $$;
-
-comment on function _sort_batch is
-  'Returns a batch''s ids in ascending order, their input indexes and a slice size. Private.';

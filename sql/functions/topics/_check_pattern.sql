@@ -24,5 +24,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_pattern is 'Rejects an invalid topic pattern. Private.';

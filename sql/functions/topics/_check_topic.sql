@@ -24,5 +24,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_topic is 'Rejects an invalid topic. Private.';

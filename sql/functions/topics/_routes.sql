@@ -50,5 +50,3 @@ begin
   where w.next_word = past_end;
 end
 $$;
-
-comment on function _routes is 'Returns the subscriptions whose pattern matches a topic. Private.';

@@ -87,6 +87,3 @@ as $$
   ) v (name, kind, capabilities)
   cross join lateral unnest(v.capabilities) c (capability)
 $$;
-
-comment on function _capabilities is
-  'Returns the functions and views that each capability may use. Private.';

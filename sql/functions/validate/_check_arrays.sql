@@ -34,6 +34,3 @@ begin
   end loop;
 end
 $$;
-
-comment on function _check_arrays is
-  'Rejects parallel arrays whose indexes do not correspond. Private.';

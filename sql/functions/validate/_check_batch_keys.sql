@@ -27,6 +27,3 @@ begin
   from unnest(group_keys) with ordinality u (key, ordinal);
 end
 $$;
-
-comment on function _check_batch_keys is
-  'Validates the dedup options and group keys of a batch. Private.';

@@ -33,6 +33,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_caller is
-  'Rejects a caller that can execute a function only because it is open to PUBLIC. Private.';

@@ -17,5 +17,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_choice is 'Rejects a value that is not one of the choices. Private.';

@@ -38,6 +38,3 @@ begin
   end;
 end
 $$;
-
-comment on function _check_dead_letter is
-  'Rejects a dead letter that its original queue cannot accept. Private.';

@@ -49,5 +49,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_dedup is 'Rejects invalid or conflicting dedup options. Private.';

@@ -30,5 +30,3 @@ begin
       hint = 'Durations are 0 to 9007199254740 ms.';
 end
 $$;
-
-comment on function _check_duration is 'Rejects a duration outside 0 to 9007199254740 ms. Private.';

@@ -19,5 +19,3 @@ begin
     '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
 end
 $$;
-
-comment on function _check_filter is 'Rejects an unknown queue or state in a job filter. Private.';

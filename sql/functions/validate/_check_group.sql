@@ -18,5 +18,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_group is 'Rejects an empty or oversized group key. Private.';

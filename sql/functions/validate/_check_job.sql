@@ -63,6 +63,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_job is
-  'Validates the payload, headers, priority and run time of a job. Private.';

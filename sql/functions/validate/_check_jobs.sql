@@ -41,6 +41,3 @@ begin
   end;
 end
 $$;
-
-comment on function _check_jobs is
-  'Raises the error of _check_job for the first invalid item of a batch. Private.';

@@ -16,5 +16,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_lease is 'Rejects an invalid lease duration. Private.';

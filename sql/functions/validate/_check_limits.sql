@@ -43,6 +43,3 @@ begin
   perform _check_choice('dead_group', dead_group, '{skip,block}');
 end
 $$;
-
-comment on function _check_limits is
-  'Validates the policy, limits and group settings of a queue. Private.';

@@ -21,5 +21,3 @@ begin
   perform _check_choice('on_dead', on_dead, '{run,cancel,hold}');
 end
 $$;
-
-comment on function _check_links is 'Validates depends_on and on_dead. Private.';

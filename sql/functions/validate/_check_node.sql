@@ -39,5 +39,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_node is 'Validates the structure of one node of a job tree. Private.';

@@ -28,5 +28,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_options is 'Rejects unknown keys in an options object. Private.';

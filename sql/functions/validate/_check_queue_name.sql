@@ -26,5 +26,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_queue_name is 'Rejects an invalid or reserved queue name. Private.';

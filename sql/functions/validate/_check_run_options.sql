@@ -47,6 +47,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_run_options is
-  'Validates the lease, expiry and retry options of a job or queue. Private.';

@@ -26,5 +26,3 @@ begin
   end if;
 end
 $$;
-
-comment on function _check_settle_arrays is 'Validates the arrays of a batch to settle. Private.';

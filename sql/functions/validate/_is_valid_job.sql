@@ -24,6 +24,3 @@ return coalesce(octet_length(payload::text) <= max_payload, false)
       and date_part('epoch', delay) between 0 and 9007199254.74)
   and (run_at is null
     or isfinite(run_at) and run_at <= clock + interval '9007199254740 ms');
-
-comment on function _is_valid_job is
-  'Returns whether _check_job would accept these arguments. Private.';

@@ -7,6 +7,3 @@ returns boolean
 language sql
 immutable
 return policy in ('short', 'stately');
-
-comment on function _policy_frees_key_on_claim is
-  'Returns whether a queue policy frees a key when its job is claimed. Private.';

@@ -7,6 +7,3 @@ returns boolean
 language sql
 immutable
 return policy in ('singleton', 'stately', 'exclusive');
-
-comment on function _policy_serializes is
-  'Returns whether a queue policy runs one job per key at a time. Private.';

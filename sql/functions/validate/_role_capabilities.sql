@@ -20,6 +20,3 @@ as $$
       or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
     end
 $$;
-
-comment on function _role_capabilities is
-  'Returns the rows of access_grant whose role still exists. Private.';

@@ -105,9 +105,9 @@ def function_problems(text: str, name: str) -> Iterator[str]:
     names = defined(text, "function")
     if name not in names or any(other != name and not other.startswith("_") for other in names):
         yield f"defines {', '.join(names) or 'no function'}"
-    for made in names:
-        if not re.search(rf"^comment on function {made}\b", text, re.MULTILINE):
-            yield f"no comment on function {made}"
+    # The build generates the comment of a private function from its header.
+    if not name.startswith("_") and f"\ncomment on function {name} " not in text:
+        yield f"no comment on function {name}"
     for statement in statements(text):
         if [token for _, token in statement[:1]] == ["create"]:
             yield from attribute_problems(statement)
