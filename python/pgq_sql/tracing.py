@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeAlias, TypeGuard
+from typing import TypeGuard
 
 from opentelemetry import context as current
 from opentelemetry import propagate, trace
@@ -30,9 +30,8 @@ from opentelemetry.util.types import AttributeValue
 
 from . import AsyncClient, Client, DeadLetter, Job, Retry, Snooze
 from ._db._caller_transaction import AsyncJoinable, Joinable
+from .client._sync.base import Row
 from .worker._decorators import HandlerT, Work, jobs_of, wrap_handler
-
-Row: TypeAlias = tuple[Any, ...]
 
 # The traced SQL functions, and the argument that names the destination of each.
 SENDS = {"enqueue": "queue", "enqueue_many": "queue", "publish": "topic"}

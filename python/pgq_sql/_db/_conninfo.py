@@ -6,6 +6,7 @@ import inspect
 import os
 import re
 import select
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 import psycopg
@@ -20,10 +21,12 @@ AnyConnection: TypeAlias = "psycopg.Connection[Any] | psycopg.AsyncConnection[An
 Pool: TypeAlias = "ConnectionPool[Any]"
 AsyncPool: TypeAlias = "AsyncConnectionPool[Any]"
 
+CONNECT_TIMEOUT = {"connect_timeout": 10}
+
 # With the system's TCP defaults, a network that drops packets blocks a call for about 15 minutes.
 # The connection string and PGCONNECT_TIMEOUT override these values.
 DEFAULTS: dict[str, str | int] = {
-    "connect_timeout": 10,
+    **CONNECT_TIMEOUT,
     "keepalives_idle": 15,
     "keepalives_interval": 5,
     "keepalives_count": 3,
@@ -34,15 +37,20 @@ DEFAULTS: dict[str, str | int] = {
 
 
 def with_defaults(conninfo: str | None) -> str:
-    """Add `DEFAULTS` to a connection string. None selects PGQ_DSN or libpq's variables."""
+    """Return the connection string of a client, with `DEFAULTS` and an application name."""
+    return make_conninfo(resolve_dsn(conninfo, DEFAULTS), fallback_application_name="pgq_sql")
+
+
+def resolve_dsn(conninfo: str | None, defaults: Mapping[str, str | int]) -> str:
+    """Add `defaults` to a connection string. None selects PGQ_DSN or libpq's variables."""
     text = os.environ.get("PGQ_DSN", "") if conninfo is None else conninfo
     # Accept SQLAlchemy URLs by removing the driver name.
     text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
     given = conninfo_to_dict(text)
-    missing = {name: value for name, value in DEFAULTS.items() if name not in given}
+    missing = {name: value for name, value in defaults.items() if name not in given}
     if "PGCONNECT_TIMEOUT" in os.environ:
         missing.pop("connect_timeout", None)
-    return make_conninfo(text, fallback_application_name="pgq_sql", **missing)
+    return make_conninfo(text, **missing)
 
 
 def is_alive(conn: AnyConnection) -> bool:

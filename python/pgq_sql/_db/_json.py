@@ -38,11 +38,6 @@ def dumps(value: object) -> str:
     return text
 
 
-def loads(text: str) -> object:
-    """Decode JSON that the database returned."""
-    return json.loads(text)
-
-
 @dataclass(frozen=True, slots=True)
 class Unreadable:
     """A placeholder for a JSON value that could not be decoded."""

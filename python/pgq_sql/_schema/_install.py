@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -11,8 +9,8 @@ from typing import Any
 
 import psycopg
 from psycopg import sql
-from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
+from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
 from ..errors import PgqError, VersionMismatch
 from . import _releases
 from ._releases import BASE
@@ -29,9 +27,6 @@ create table alembic_version (
 );"""
 
 READ_COMMITTED = "set transaction isolation level read committed;"
-
-CONNECT_TIMEOUT = 10
-"""In seconds; applies unless the connection string or the environment sets a timeout."""
 
 WHERE = "Set PGQ_DSN or libpq's variables (PGHOST, PGPORT, PGUSER, PGPASSWORD, PGDATABASE)."
 
@@ -258,21 +253,17 @@ def installed(conn: psycopg.Connection[Any], schema: str = SCHEMA) -> str:
     # A check for existence would race with a concurrent downgrade.
     gone = suppress(psycopg.errors.UndefinedTable, psycopg.errors.InvalidSchemaName)
     with gone, conn.transaction():
-        return _value(conn.execute(query)) or BASE
+        ((release,),) = conn.execute(query).fetchall()
+        return release or BASE
     return BASE
 
 
 def connect(dsn: str | None = None) -> psycopg.Connection[tuple[Any, ...]]:
     """Connect to `dsn`, which defaults to PGQ_DSN and then to libpq's variables."""
-    text = os.environ.get("PGQ_DSN", "") if dsn is None else dsn
-    # Accept SQLAlchemy URLs, which include a driver name.
-    text = re.sub(r"^(postgres(?:ql)?)\+\w+://", r"\1://", text)
     try:
-        given = conninfo_to_dict(text)
+        text = resolve_dsn(dsn, CONNECT_TIMEOUT)
     except psycopg.ProgrammingError as error:
         raise Unreachable(f"not a connection string: {with_hint(error)}", hint=WHERE) from error
-    if "connect_timeout" not in given and "PGCONNECT_TIMEOUT" not in os.environ:
-        text = make_conninfo(text, connect_timeout=CONNECT_TIMEOUT)
     try:
         conn = psycopg.connect(text, client_encoding="utf8", prepare_threshold=None)
     except psycopg.OperationalError as error:
@@ -324,9 +315,3 @@ def _literal(schema: str) -> str:
     # E'…' does not depend on standard_conforming_strings.
     quoted = _named(schema).replace("\\", "\\\\").replace("'", "''")
     return f"E'{quoted}'" if "\\" in schema else f"'{quoted}'"
-
-
-def _value(result: psycopg.Cursor[Any]) -> Any:
-    row = result.fetchone()
-    assert row is not None
-    return row[0]

@@ -24,14 +24,7 @@ from . import (
     _topics,
     _worker,
 )
-from ._base import (
-    FAILED,
-    UNREACHABLE,
-    USAGE,
-    fail,
-    format_error,
-    is_unreachable,
-)
+from ._base import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
 from ._demo import demo
 from ._output import single_line
 

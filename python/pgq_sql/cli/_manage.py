@@ -78,7 +78,8 @@ def cancel(
 ) -> None:
     """Cancel live jobs, including running ones. Exit with 1 if any is not cancelled."""
     options = {"cascade": True} if cascade else {}
-    _control_jobs(job_ids, dsn, schema, "cancel", ("cancelled",), as_json, **options)
+    results = call_for_each(job_ids, dsn, schema, "cancel", **options)
+    _report_outcomes(results, {"cancelled"}, as_json)
 
 
 def promote(
@@ -88,24 +89,16 @@ def promote(
     as_json: AsJson = False,
 ) -> None:
     """Make scheduled or retrying jobs due now. Exit with 1 if any cannot run."""
-    _control_jobs(job_ids, dsn, schema, "promote", ("promoted", "ready", "running"), as_json)
+    results = call_for_each(job_ids, dsn, schema, "promote")
+    _report_outcomes(results, {"promoted", "ready", "running"}, as_json)
 
 
-def _control_jobs(
-    job_ids: Sequence[int],
-    dsn: str,
-    schema: str,
-    method: str,
-    done: Sequence[str],
-    as_json: bool,
-    **options: bool,
-) -> None:
-    results = call_for_each(job_ids, dsn, schema, method, **options)
+def _report_outcomes(results: list[tuple[int, str]], successes: set[str], as_json: bool) -> None:
     if as_json:
         print_json([{"job_id": job_id, "outcome": outcome} for job_id, outcome in results])
     else:
         print_table(("id", "outcome"), results)
-    if not {outcome for _, outcome in results} <= set(done):
+    if not {outcome for _, outcome in results} <= successes:
         raise typer.Exit(FAILED)
 
 
@@ -149,11 +142,10 @@ def sweep(
             # A count below n means that no queue reached the limit. History counts partitions.
             if not until_done or (max(counts.values()) < max(n, 1) and not counts["history"]):
                 break
-    results = [Swept(task, count) for task, count in done.items()]
     if as_json:
-        print_json(results)
+        print_json([Swept(task, count) for task, count in done.items()])
     else:
-        print_table(("task", "count"), ((item.task, item.count) for item in results))
+        print_table(("task", "count"), done.items())
 
 
 def pause(
@@ -164,7 +156,7 @@ def pause(
 ) -> None:
     """Pause queues, so that claims return no jobs. Running jobs and enqueue are not affected."""
     changed = call_for_each(queue, dsn, schema, "pause_queue")
-    _print_changes(changed, "paused", "was already paused", as_json)
+    print_changes("queue", changed, "paused", "was already paused", as_json)
 
 
 def resume(
@@ -175,7 +167,7 @@ def resume(
 ) -> None:
     """Resume paused queues."""
     changed = call_for_each(queue, dsn, schema, "resume_queue")
-    _print_changes(changed, "resumed", "was not paused", as_json)
+    print_changes("queue", changed, "resumed", "was not paused", as_json)
 
 
 def call_for_each(
@@ -193,11 +185,13 @@ def call_for_each(
     return [(key, results[key]) for key in dict.fromkeys(keys)]
 
 
-def _print_changes(
-    results: Sequence[tuple[str, bool]], if_changed: str, if_unchanged: str, as_json: bool
+def print_changes(
+    kind: str, results: list[tuple[str, bool]], if_changed: str, if_unchanged: str, as_json: bool
 ) -> None:
+    """Print whether each queue or schedule was changed."""
     if as_json:
-        print_json([{"queue": name, "changed": changed} for name, changed in results])
+        key = "queue" if kind == "queue" else "name"
+        print_json([{key: name, "changed": changed} for name, changed in results])
         return
     for name, changed in results:
-        print(f'queue "{name}" {if_changed if changed else if_unchanged}')
+        print(f'{kind} "{name}" {if_changed if changed else if_unchanged}')

@@ -12,14 +12,7 @@ import typer
 from .._schema import _install
 from .._schema._releases import BASE, path
 from ..errors import VersionMismatch
-from ._base import (
-    FAILED,
-    AsJson,
-    Dsn,
-    Schema,
-    connection_hint,
-    fail,
-)
+from ._base import FAILED, AsJson, Dsn, Schema, connection_hint, fail
 from ._output import print_json
 
 Start = Annotated[str, typer.Option("--from", help="The installed release.")]

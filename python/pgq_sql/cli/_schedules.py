@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -16,7 +15,7 @@ from ..errors import InvalidArgument
 from ..words import Misfire, Overlap
 from . import _options
 from ._base import AsJson, Dsn, Schema, open_client
-from ._manage import call_for_each
+from ._manage import call_for_each, print_changes
 from ._options import choice_option, duration_option, integer_option, timestamp_option
 from ._output import format_duration, print_json, truncate
 from ._parsing import json_value
@@ -168,7 +167,8 @@ def remove(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
     """Delete schedules. Jobs that they already enqueued are kept."""
-    _apply(names, dsn, schema, "unschedule", "removed", "does not exist", as_json)
+    changed = call_for_each(names, dsn, schema, "unschedule")
+    print_changes("schedule", changed, "removed", "does not exist", as_json)
 
 
 @group.command()
@@ -176,7 +176,8 @@ def pause(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
     """Pause schedules, so that they enqueue no jobs."""
-    _apply(names, dsn, schema, "pause_schedule", "paused", "was already paused", as_json)
+    changed = call_for_each(names, dsn, schema, "pause_schedule")
+    print_changes("schedule", changed, "paused", "was already paused", as_json)
 
 
 @group.command()
@@ -184,25 +185,8 @@ def resume(
     names: Names, dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = False
 ) -> None:
     """Resume paused schedules at their next tick."""
-    _apply(names, dsn, schema, "resume_schedule", "resumed", "was not paused", as_json)
-
-
-def _apply(
-    names: Sequence[str],
-    dsn: str,
-    schema: str,
-    method: str,
-    if_changed: str,
-    if_unchanged: str,
-    as_json: bool,
-) -> None:
-    """Call a client method for each schedule in one transaction, and print the results."""
-    changed = call_for_each(names, dsn, schema, method)
-    if as_json:
-        print_json([{"name": name, "changed": result} for name, result in changed])
-        return
-    for name, result in changed:
-        print(f'schedule "{name}" {if_changed if result else if_unchanged}')
+    changed = call_for_each(names, dsn, schema, "resume_schedule")
+    print_changes("schedule", changed, "resumed", "was not paused", as_json)
 
 
 @group.command("next")

@@ -6,41 +6,32 @@ import os
 import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import LiteralString
 from urllib.parse import quote
 
 import psycopg
 from psycopg import sql
-from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from psycopg.conninfo import conninfo_to_dict
 
 from .._db._launcher import Cluster
 
 # Test data need not survive a power failure.
 NON_DURABLE = {"fsync": "off", "full_page_writes": "off", "synchronous_commit": "off"}
 
-WORKER = "PYTEST_XDIST_WORKER"
-
 
 def new_name(kind: str) -> str:
     """Return a database name that is unique across test processes and sessions."""
-    return f"pgq_{kind}_{os.environ.get(WORKER, 'main')}_{secrets.token_hex(6)}"
+    return f"pgq_{kind}_{os.environ.get('PYTEST_XDIST_WORKER', 'main')}_{secrets.token_hex(6)}"
 
 
 @contextmanager
 def database(server: str, name: str, template: str = "template0") -> Iterator[str]:
     """Create a database, yield its URI, and drop it even if sessions are still connected."""
-    with _admin(server) as conn:
-        conn.execute(
-            sql.SQL("create database {} template {}").format(
-                sql.Identifier(name), sql.Identifier(template)
-            )
-        )
+    _execute(server, "create database {} template {}", name, template)
     try:
         yield uri(server, name)
     finally:
-        with _admin(server) as conn:
-            conn.execute(
-                sql.SQL("drop database if exists {} with (force)").format(sql.Identifier(name))
-            )
+        _execute(server, "drop database if exists {} with (force)", name)
 
 
 def uri(server: str, name: str) -> str:
@@ -60,7 +51,6 @@ def temporary() -> Iterator[str]:
         yield cluster.uri
 
 
-def _admin(server: str) -> psycopg.Connection[tuple[object, ...]]:
-    return psycopg.connect(
-        make_conninfo(server, application_name="pgq_sql.testing"), autocommit=True
-    )
+def _execute(server: str, statement: LiteralString, *names: str) -> None:
+    with psycopg.connect(server, application_name="pgq_sql.testing", autocommit=True) as conn:
+        conn.execute(sql.SQL(statement).format(*map(sql.Identifier, names)))

@@ -44,12 +44,10 @@ class AsyncRunner:
         return self
 
     def submit(self, units: Iterable[Unit]) -> None:
-        """Queue the units to be started in this order."""
         self._pending.extend(units)
         self._call_in_loop(self._start_tasks)
 
     def take_pending(self) -> list[Unit]:
-        """Remove and return the units whose handlers have not started."""
         units: list[Unit] = []
         while self._pending:
             try:

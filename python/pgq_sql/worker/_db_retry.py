@@ -32,10 +32,8 @@ BLOCKED = (psycopg.errors.QueryCanceled, psycopg.errors.LockNotAvailable)
 class ClaimOwner(Protocol):
     """The callbacks through which `DbRetry` reports to the dispatcher."""
 
-    @property
-    def aborting(self) -> bool:
-        """Whether the worker is stopping immediately, so that nothing should be retried."""
-        ...
+    aborting: bool
+    """Whether the worker is stopping immediately, so that nothing should be retried."""
 
     def claimed(self, request: ClaimRequest, sent_at: float) -> None:
         """Called when a claim request has completed, with or without jobs."""

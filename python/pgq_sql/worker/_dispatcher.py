@@ -65,7 +65,7 @@ class Dispatcher:
         # Guards the state shared with the handler, lease, listener and watchdog threads.
         self._lock = threading.RLock()
         self._bell = Bell()
-        self._stopping = self._aborting = self._draining = False
+        self._stopping = self.aborting = self._draining = False
         self._finished: deque[Settlement] = deque()
         self._held: dict[tuple[int, int], Unit] = {}
         # Claims that were settled after a handler timeout and whose handlers are still running.
@@ -92,7 +92,7 @@ class Dispatcher:
         """Make `run` return; with `now`, without waiting. This must be safe in signal handlers."""
         self._stopping = True
         if now:
-            self._aborting = True
+            self.aborting = True
             self._watchdog.abort()
         self._bell.ring()
 
@@ -177,7 +177,7 @@ class Dispatcher:
                 self._close()
 
     def _give_up_claims(self) -> None:
-        if self._aborting:
+        if self.aborting:
             for unit in self._held.values():
                 self._runner.cancel(unit)
             self._counts["left"] += len(self._held) + len(self._finished)
@@ -220,7 +220,7 @@ class Dispatcher:
         for unit in self._runner.take_pending():
             self.finished([unit], released(unit))
         deadline = time.monotonic() + self._drain_timeout
-        while self._has_claims and not self._aborting and time.monotonic() < deadline:
+        while self._has_claims and not self.aborting and time.monotonic() < deadline:
             self._sleep(deadline)
             self._db.send(self._take_finished(), [])
 
@@ -253,7 +253,7 @@ class Dispatcher:
         return len(left)
 
     def _close(self) -> None:
-        timeout = 0.0 if self._aborting else CLOSE_TIMEOUT
+        timeout = 0.0 if self.aborting else CLOSE_TIMEOUT
         if self._listener:
             self._listener.close(timeout)
         self._runner.close(0.0 if self._held else timeout)
@@ -264,7 +264,7 @@ class Dispatcher:
 
     def _sleep(self, until: float = math.inf) -> None:
         """Sleep until there is work to do, or until the monotonic time `until`."""
-        while not self._aborting and (self._draining or not self._stopping):
+        while not self.aborting and (self._draining or not self._stopping):
             with self._lock:
                 pause = min(self._next_action_at(), until) - time.monotonic()
             if pause <= 0:
@@ -326,11 +326,6 @@ class Dispatcher:
         return requests
 
     # Callbacks of DbRetry
-
-    @property
-    def aborting(self) -> bool:
-        """Whether `stop(now=True)` has been called."""
-        return self._aborting
 
     def resend_later(self, settlements: Sequence[Settlement]) -> None:
         """Queue the settlements again, and renew their leases until they are sent."""

@@ -152,7 +152,7 @@ class RoundTrip:
                 for request, count in zip(requests, calls, strict=True):
                     cursors += [self._claim(conn, request) for _ in range(count)]
                 cursors += [
-                    self._query_due_time(conn, request)
+                    self._client._run(conn, self._due_in, {"queue": request.poller.name})
                     for request in requests
                     if request.with_due_time
                 ]
@@ -199,9 +199,6 @@ class RoundTrip:
         return self._client._execute(
             conn, function, queue=request.poller.name, worker=self._worker, n=n
         )
-
-    def _query_due_time(self, conn: Connection, request: ClaimRequest) -> psycopg.Cursor[Row]:
-        return self._client._run(conn, self._due_in, {"queue": request.poller.name})
 
 
 def _store_responses(group: Sequence[Settlement], rows: Iterable[Row]) -> None:

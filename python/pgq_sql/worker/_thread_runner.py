@@ -14,7 +14,7 @@ from ._settlements import Settlement, from_exception, from_result, released
 
 
 class ThreadRunner:
-    """A fixed pool of threads that start handlers in submission order."""
+    """A `Runner` with a fixed pool of threads that start handlers in submission order."""
 
     def __init__(
         self, size: int, consumers: Mapping[str, AnyConsumer], events: RunnerEvents
@@ -31,12 +31,10 @@ class ThreadRunner:
             thread.start()
 
     def submit(self, units: Iterable[Unit]) -> None:
-        """Queue the units to be started in this order."""
         for unit in units:
             self._pending.put(unit)
 
     def take_pending(self) -> list[Unit]:
-        """Remove and return the units whose handlers have not started."""
         units: list[Unit] = []
         while True:
             try:
@@ -50,7 +48,6 @@ class ThreadRunner:
         """Do nothing: a thread cannot be interrupted, but the handler can check `job.lost`."""
 
     def close(self, timeout: float) -> None:
-        """Shut down, waiting up to `timeout` seconds for running handlers."""
         for _ in self._threads:
             self._pending.put(None)
         deadline = time.monotonic() + timeout

@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from pgq_sql import InvalidArgument, InvalidJson
-from pgq_sql._db._json import dumps, loads
+from pgq_sql._db._json import dumps
 
 Pair = namedtuple("Pair", "a b")
 
@@ -100,7 +100,7 @@ def test_error_does_not_show_the_value():
     ],
 )
 def test_accepted(value):
-    assert loads(dumps(value)) == value
+    assert json.loads(dumps(value)) == value
 
 
 scalars = st.none() | st.booleans() | st.integers() | st.floats() | st.text(st.characters())

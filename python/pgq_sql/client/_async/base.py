@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
@@ -53,7 +54,7 @@ class BaseClient:
         self.schema = schema
         self._conninfo, self._dumps, self._loads = conninfo, dumps, loads
         self._statements = Statements(schema, _json.checked(dumps) if dumps else _json.dumps)
-        self._read_with(loads or _json.loads)
+        self._read_with(loads or json.loads)
         self._source: Source = (
             OwnConnections(partial(open_connection, with_defaults(conninfo)), MAX_CONNECTIONS)
             if conninfo is None or isinstance(conninfo, str)
@@ -68,7 +69,7 @@ class BaseClient:
     def _tolerant(self) -> Self:
         """Return a copy that reads undecodable JSON as `Unreadable`."""
         clone = copy.copy(self)
-        clone._read_with(_json.tolerant(self._loads or _json.loads), exact_json=True)
+        clone._read_with(_json.tolerant(self._loads or json.loads), exact_json=True)
         return clone
 
     def _for_handlers(self, limit: int) -> Self:
