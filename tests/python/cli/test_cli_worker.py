@@ -13,7 +13,7 @@ from dataclasses import asdict
 import pytest
 
 from pgq_sql import Client, Report
-from support.cli import UNREACHABLE
+from support import cli, forked
 from support.install_methods import pgq
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT
@@ -74,10 +74,13 @@ def folder(tmp_path):
     return tmp_path
 
 
-def command(*arguments):
-    # Avoid -m, which would add the current directory to sys.path itself.
-    start = "import sys, pgq_sql.cli; sys.path.remove(''); pgq_sql.cli.main()"
-    return [sys.executable, "-c", start, "worker", *arguments]
+@pytest.fixture
+def rejected(folder, monkeypatch):
+    """A function that runs, in this process, a command that fails before it starts a worker."""
+    monkeypatch.chdir(folder)
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    yield lambda *arguments: cli.pgq(cli.UNREACHABLE, "worker", *arguments, fails=True)
+    sys.modules.pop("jobs", None)
 
 
 def worker(dsn, folder, *arguments, fails=False):
@@ -86,20 +89,33 @@ def worker(dsn, folder, *arguments, fails=False):
 
 @contextmanager
 def started(dsn, folder, *arguments):
-    """Start a worker process that the test can send signals to."""
-    process = subprocess.Popen(
-        command(*arguments),
-        env={**os.environ, "PGQ_DSN": dsn},
-        cwd=folder,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
+    """Fork a worker that the test can send signals to. Its output goes to files in `folder`."""
+    streams = [folder / name for name in ("stdin", "stdout", "stderr")]
+    (folder / "stderr").touch()
+    env = {**os.environ, "PGQ_DSN": dsn}
+    process = forked.CONTEXT.Process(
+        target=forked._main, args=("pgq_sql.cli", ["worker", *arguments], streams, folder, env)
     )
+    process.start()
     try:
         yield process
     finally:
         process.kill()
-        process.communicate()
+        process.join()
+        process.close()
+
+
+def wait_for_exit(process, folder):
+    """Wait until the worker has exited cleanly, and return its standard output."""
+    process.join(WAIT_TIMEOUT)
+    log = (folder / "stderr").read_text()
+    assert process.exitcode == 0, log
+    assert "Traceback" not in log
+    return (folder / "stdout").read_text()
+
+
+def wait_for_log(folder, text):
+    wait_until(lambda: text in (folder / "stderr").read_text(), WAIT_TIMEOUT, message=text)
 
 
 def wait_for_handlers(folder, count=1):
@@ -138,10 +154,9 @@ def test_signal_lets_running_handlers_finish(number, database, client, folder):
     with started(database, folder, "jobs:HANDLERS", "-c", "1", "--prefetch", "0") as process:
         wait_for_handlers(folder)
         client.enqueue("mails")
-        process.send_signal(number)
+        os.kill(process.pid, number)
         (folder / "go").touch()
-        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
-    assert process.returncode == 0
+        out = wait_for_exit(process, folder)
     assert out.startswith("claimed 1, acked 1,")
     assert [job.state for job in client.list_jobs()] == ["ready"]
 
@@ -151,19 +166,23 @@ def test_drain_timeout_releases_jobs(database, client, folder):
     with started(database, folder, "jobs:HANDLERS", "--drain-timeout", "0s", "--json") as process:
         wait_for_handlers(folder)
         process.terminate()
-        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
-    assert process.returncode == 0
+        out = wait_for_exit(process, folder)
     assert json.loads(out) == asdict(Report(claimed=1, released=1))
     assert [(job.state, job.attempt) for job in client.list_jobs()] == [("ready", 0)]
 
 
 def test_second_signal_stops_immediately(database, client, folder):
     client.enqueue("mails", "wait")
-    with started(database, folder, "jobs:HANDLERS") as process:
-        wait_for_handlers(folder)
-        process.terminate()
-        process.send_signal(signal.SIGINT)
-        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
+    # A fork would skip the interpreter's shutdown, which the running handler must not block.
+    command = [sys.executable, "-m", "pgq_sql.cli", "worker", "jobs:HANDLERS", "--dsn", database]
+    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            wait_for_handlers(folder)
+            process.terminate()
+            process.send_signal(signal.SIGINT)
+            out, _ = process.communicate(timeout=WAIT_TIMEOUT)
+        finally:
+            process.kill()
     assert process.returncode == 0
     assert out.strip().endswith("left 1")
 
@@ -175,7 +194,7 @@ def test_concurrency(database, client, folder):
         (folder / "go").touch()
         wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
         process.terminate()
-        assert process.wait(WAIT_TIMEOUT) == 0
+        wait_for_exit(process, folder)
 
 
 @pytest.mark.parametrize(
@@ -191,12 +210,10 @@ def test_signal_lets_running_coroutines_finish(database, client, folder):
     client.enqueue_many("mails", ["wait"] * 9)
     with started(database, folder, "jobs:ASYNC", "-c", "5", "--prefetch", "0") as process:
         wait_for_handlers(folder, 5)
-        process.send_signal(signal.SIGINT)
+        os.kill(process.pid, signal.SIGINT)
         (folder / "go").touch()
-        out, error = process.communicate(timeout=WAIT_TIMEOUT)
-    assert process.returncode == 0, error
+        out = wait_for_exit(process, folder)
     assert out.startswith("claimed 5, acked 5,")
-    assert "Traceback" not in error
 
 
 @pytest.mark.parametrize("name", ["HANDLERS", pytest.param("ASYNC", marks=pytest.mark.slow)])
@@ -205,15 +222,13 @@ def test_waits_for_an_unreachable_database(name, folder):
         port = listener.getsockname()[1]
     dsn = f"postgresql://127.0.0.1:{port}/x"
     with started(dsn, folder, f"jobs:{name}") as process:
-        assert process.stderr is not None
-        assert any("database unavailable, retrying" in line for line in process.stderr)
+        wait_for_log(folder, "database unavailable, retrying")
         process.terminate()
-        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
-    assert process.returncode == 0
+        out = wait_for_exit(process, folder)
     assert out.startswith("claimed 0")
 
 
-def test_exits_on_permanent_errors(database, empty_database, client, folder, conn):
+def test_exits_on_permanent_errors(database, empty_database, folder):
     result = worker("nonsense", folder, "jobs:HANDLERS", fails=True)
     assert (result.code, result.out) == (3, "")
     assert "not a connection string" in result.err
@@ -232,14 +247,13 @@ def test_exits_on_permanent_errors(database, empty_database, client, folder, con
 def test_waits_for_a_missing_queue(name, database, client, folder):
     client.drop_queue("mails")
     with started(database, folder, f"jobs:{name}", "--poll-interval", "100ms") as process:
-        assert process.stderr is not None
-        assert any("no such queue" in line for line in process.stderr)
+        wait_for_log(folder, "no such queue")
         client.create_queue("mails")
         client.enqueue("mails")
         wait_until(lambda: not client.list_jobs(), WAIT_TIMEOUT)
         process.terminate()
-        out, _ = process.communicate(timeout=WAIT_TIMEOUT)
-    assert (process.returncode, out.partition(",")[0]) == (0, "claimed 1")
+        out = wait_for_exit(process, folder)
+    assert out.startswith("claimed 1,")
 
 
 @pytest.mark.parametrize(
@@ -265,8 +279,8 @@ def test_waits_for_a_missing_queue(name, database, client, folder):
         (("jobs:HANDLERS", "--log-level", "loud"), "log-level"),
     ],
 )
-def test_usage_error(arguments, message, folder):
-    result = worker(UNREACHABLE, folder, *arguments, fails=True)
+def test_usage_error(arguments, message, rejected):
+    result = rejected(*arguments)
     assert (result.code, result.out) == (2, "")
     assert message in result.err
 
@@ -279,9 +293,9 @@ def test_usage_error(arguments, message, folder):
         ("x = (", "SyntaxError: "),
     ],
 )
-def test_import_failure(source, message, folder):
+def test_import_failure(source, message, folder, rejected):
     (folder / "broken.py").write_text(source)
-    result = worker(UNREACHABLE, folder, "broken:HANDLERS", fails=True)
+    result = rejected("broken:HANDLERS")
     assert (result.code, result.out) == (1, "")
     assert result.err.startswith(f"pgq: importing broken failed: {message}")
     assert f"broken.py, line {source.count(chr(10)) + 1})" in result.err
