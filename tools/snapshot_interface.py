@@ -16,6 +16,7 @@ import psycopg
 
 from interface import Interface, describe
 from pgq_sql._schema import _install
+from pgq_sql.testing._servers import temporary
 
 FOLDER = Path(__file__).resolve().parents[1] / "tests" / "interface"
 

@@ -42,7 +42,6 @@ def rendered() -> str:
     sql = re.sub(
         rf"^(  \w+(?: constant)?) (?:{rows})( :=|;)", r"\1 record\2", sql, flags=re.MULTILINE
     )
-    sql = re.sub(rf"(?<=[( ])(settings) (?:{rows})(?=[,)])", r"\1 record", sql)
     sql = re.sub(
         r"^(create (?:or replace )?(?:function|view)) (\w+)",
         rf"\1 {SCHEMA}.\2",

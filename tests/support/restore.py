@@ -77,8 +77,8 @@ def populate(conn: Connection, worker: str) -> Before:
 
 def login(dsn: str) -> tuple[str, str]:
     """The role that a URI names, and its password."""
-    told = conninfo_to_dict(dsn)
-    return str(told["user"]), str(told["password"])
+    parts = conninfo_to_dict(dsn)
+    return str(parts["user"]), str(parts["password"])
 
 
 def claim(conn: Connection, queue: str) -> dict[str, Lease]:

@@ -4604,7 +4604,7 @@ begin
   end if;
   -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
   -- that is not behind the watermark.
-  waited := coalesce(replaced.turn > _turn_queued(), false);
+  waited := coalesce(replaced.turn <> _turn_queued(), false);
   suspended := coalesce(replaced.run_at = 'infinity', false) and not waited;
   since := case
     when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
@@ -5051,7 +5051,8 @@ begin
     run_ats := _array_select(run_ats, new_items);
     headers := _array_select(headers, new_items);
     groups := _array_select(groups, new_items);
-    -- The queue may have been altered or dropped during the wait for a key.
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
     target := _find_queue(queue);
   end if;
   if cardinality(payloads) > 0 then
@@ -5323,7 +5324,7 @@ declare
   ended job[];
 begin
   if result is not null and cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-    raise exception 'result is too large'
+    raise exception 'result is too large: % bytes', octet_length(result::text)
       using errcode = 'JQ007',
         detail = format('job %s', job_id),
         hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
@@ -8219,7 +8220,7 @@ begin
         hint = 'Use the names of alter_queue''s arguments.';
   end if;
   if 'dead_letter_queue' = any (reset) then
-    settings.dead_letter_queue_id := null;
+    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
   end if;
   return jsonb_populate_record(settings, (
     select jsonb_object_agg(d.key, d.value)

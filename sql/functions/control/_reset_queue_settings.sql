@@ -41,7 +41,7 @@ begin
         hint = 'Use the names of alter_queue''s arguments.';
   end if;
   if 'dead_letter_queue' = any (reset) then
-    settings.dead_letter_queue_id := null;
+    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
   end if;
   return jsonb_populate_record(settings, (
     select jsonb_object_agg(d.key, d.value)

@@ -68,7 +68,7 @@ begin
   end if;
   -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
   -- that is not behind the watermark.
-  waited := coalesce(replaced.turn > _turn_queued(), false);
+  waited := coalesce(replaced.turn <> _turn_queued(), false);
   suspended := coalesce(replaced.run_at = 'infinity', false) and not waited;
   since := case
     when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock

@@ -140,7 +140,8 @@ begin
     run_ats := _array_select(run_ats, new_items);
     headers := _array_select(headers, new_items);
     groups := _array_select(groups, new_items);
-    -- The queue may have been altered or dropped during the wait for a key.
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
     target := _find_queue(queue);
   end if;
   if cardinality(payloads) > 0 then

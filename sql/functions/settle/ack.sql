@@ -21,7 +21,7 @@ declare
   ended job[];
 begin
   if result is not null and cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-    raise exception 'result is too large'
+    raise exception 'result is too large: % bytes', octet_length(result::text)
       using errcode = 'JQ007',
         detail = format('job %s', job_id),
         hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';

@@ -195,5 +195,5 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     assert "pgq_sql.demo" in unimportable
     of_extras = re.compile(r"pgq_sql\.(cli\b.*|demo|metrics|tracing)")
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
-    refused = alone.run("pgq", "version", fails=True)
-    assert refused.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
+    rejected = alone.run("pgq", "version", fails=True)
+    assert rejected.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
