@@ -5,7 +5,11 @@ from __future__ import annotations
 import math
 import queue
 from contextlib import suppress
-from threading import TIMEOUT_MAX
+from threading import TIMEOUT_MAX, current_thread, main_thread
+
+# Python runs signal handlers only while the main thread executes. A signal does not interrupt a
+# wait if it arrives just before the thread blocks, or is delivered to another thread.
+SIGNAL_CHECK_INTERVAL = 0.25
 
 
 class Bell:
@@ -27,6 +31,8 @@ class Bell:
             self._rings.put(None)
 
     def wait(self, seconds: float = math.inf) -> None:
-        """Wait up to `seconds` for a wakeup, returning immediately if one is pending."""
+        """Wait up to `seconds` for a wakeup. This can return early, so call it in a loop."""
+        if current_thread() is main_thread():
+            seconds = min(seconds, SIGNAL_CHECK_INTERVAL)
         with suppress(queue.Empty):
             self._rings.get(timeout=None if seconds == math.inf else min(seconds, TIMEOUT_MAX))

@@ -220,6 +220,31 @@ def test_signal_just_before_the_sleep(client, conn, monkeypatch):
     assert states(conn) == [("running", 1)]
 
 
+def test_signal_that_does_not_interrupt_the_sleep(client):
+    """The kernel can deliver a signal to another thread, or just before the main thread blocks."""
+    client.enqueue("q")
+    stopping = threading.Event()
+
+    class Observed(Worker):
+        def stop(self, now=False):
+            super().stop(now=now)
+            stopping.set()
+
+    def sleeps_without_deadline():
+        frame = sys._current_frames()[threading.main_thread().ident]
+        return frame.f_back.f_locals.get("pause") == float("inf")
+
+    def handle(job):
+        try:
+            wait_until(sleeps_without_deadline)
+        finally:
+            signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+        assert stopping.wait(WAIT_TIMEOUT)
+
+    report = Observed(client, {"q": handle}, concurrency=1).run(signals=True)
+    assert report == Report(claimed=1, acked=1)
+
+
 def test_killed_worker_loses_nothing(client, database, conn):
     client.enqueue("q", 1)
     with Process(database) as process:
