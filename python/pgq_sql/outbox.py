@@ -14,6 +14,7 @@ from datetime import timedelta
 from ._db._conninfo import AnyConnection
 from ._db._socket_abort import AbortableConnection
 from .client import Client
+from .client._internal import database_of, for_worker
 from .errors import InvalidArgument, PayloadTooLarge, UnknownOption, translated
 from .worker import Batch, BatchConsumer, DeadLetter, Report, Retry, RunningJob, Worker
 from .worker._process._encoded import Encoded
@@ -79,8 +80,8 @@ class Forwarder(Worker):
     def run(self, *, signals: bool = False, until_idle: bool = False) -> Report:
         """Forward jobs as `Worker.run` processes them. `acked` counts the delivered jobs."""
         limit = self._options.concurrency * _CALLS_PER_BATCH
-        self._target = self._target._for_worker(limit, self.worker, self._time_limit, bool)
-        with closing(self._target._source):
+        self._target = for_worker(self._target, limit, self.worker, self._time_limit, bool)
+        with closing(database_of(self._target).source):
             return super().run(signals=signals, until_idle=until_idle)
 
     def _forward(self, batch: Batch) -> list[Exception | None]:
@@ -117,8 +118,8 @@ class Forwarder(Worker):
         return {}
 
     def _call(self, queue: str, payloads: list[object]) -> None:
-        with translated(), self._target._borrow() as conn, self._time_limit(conn):
-            self._target._execute(
+        with translated(), database_of(self._target).borrow() as conn, self._time_limit(conn):
+            database_of(self._target).execute(
                 conn, "deliver_outbox", queue=queue, payloads=payloads, dedup_for=self._dedup_for
             )
 

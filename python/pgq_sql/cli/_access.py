@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from .._schema import _install
-from ..client._sync.isolation import queue_transaction
+from ..client._internal import database_of
 from ..errors import NotAllowed
 from ..words import Capability
 from ._base import AsJson, Dsn, Schema, open_client
@@ -51,8 +51,7 @@ def _change(method: str, role: str, capabilities: list[str], dsn: str, schema: s
     try:
         with (
             open_client(dsn, schema, "owner") as client,
-            client._borrow() as conn,
-            queue_transaction(conn),
+            database_of(client).transaction() as conn,
         ):
             for capability in capabilities:
                 getattr(client, method)(role, capability, conn=conn)

@@ -17,6 +17,7 @@ from psycopg import sql
 from .._db._conninfo import with_defaults
 from .._schema import _install
 from ..client import Client
+from ..client._internal import database_of
 from ..client._views import missing_shards
 from ..errors import NotAllowed, QueueNotFound
 from ._output import loads, single_line
@@ -126,7 +127,7 @@ def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
     try:
         yield
     except NotAllowed as error:
-        with Client(dsn) as client, client._borrow() as conn:
+        with Client(dsn) as client, database_of(client).borrow() as conn:
             ((role,),) = conn.execute("select current_user::text").fetchall()
             call = sql.SQL("select {}.grant_access({}, {})").format(
                 sql.Identifier(schema),

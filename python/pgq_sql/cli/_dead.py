@@ -11,7 +11,7 @@ import typer
 from .._db._caller_transaction import Joinable
 from .._schema import _install
 from ..client import Client
-from ..client._sync.isolation import queue_transaction
+from ..client._internal import database_of
 from ..filters import JobFilter
 from ..models import Letter, Outcome
 from ..words import State
@@ -167,8 +167,7 @@ def _in_batches(
     limit = total if total > BATCH and client.is_router() else BATCH
     with (
         progress(label, total, quiet=quiet) as show,
-        client._borrow() as conn,
-        queue_transaction(conn),
+        database_of(client).transaction() as conn,
     ):
         while len(results) < total:
             size = min(total - len(results), limit)

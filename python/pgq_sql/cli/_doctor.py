@@ -12,7 +12,7 @@ from psycopg import sql
 
 from .._schema import _install
 from ..client import Client
-from ..client._views import view_rows
+from ..client._internal import database_of
 from ..errors import VersionMismatch
 from ..models import Finding
 from ..worker._listener import PROBE_CHANNEL, PROBE_TIMEOUT
@@ -69,7 +69,9 @@ def _check_clocks(client: Client) -> Iterator[Finding]:
 def _clock_offset(client: Client) -> tuple[float, float]:
     """Return how far the database clock is ahead, and the margin of error, in seconds."""
     local_time, before = time.time(), time.monotonic()
-    ((server_time,),) = view_rows(client, "select extract(epoch from clock_timestamp())::float8")
+    ((server_time,),) = database_of(client).query(
+        "select extract(epoch from clock_timestamp())::float8"
+    )
     half = (time.monotonic() - before) / 2
     return server_time - local_time - half, half
 
@@ -78,9 +80,9 @@ def _check_notifications(client: Client) -> Iterator[Finding]:
     """Check that a listening connection receives a notification sent from another one."""
     channel, token = sql.Identifier(PROBE_CHANNEL), secrets.token_hex(8)
     try:
-        with client._connect() as listener:
+        with database_of(client).connect() as listener:
             listener.execute(sql.SQL("listen {}").format(channel))
-            view_rows(client, f"select pg_notify('{PROBE_CHANNEL}', '{token}')")
+            database_of(client).query(f"select pg_notify('{PROBE_CHANNEL}', '{token}')")
             # Workers and concurrent runs of doctor use the same channel.
             received = any(
                 item.payload == token for item in listener.notifies(timeout=PROBE_TIMEOUT)

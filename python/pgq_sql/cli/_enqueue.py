@@ -13,7 +13,7 @@ import typer
 
 from .._schema import _install
 from ..client import Client
-from ..client._sync.isolation import queue_transaction
+from ..client._internal import database_of
 from ..errors import PgqError
 from ..models import Outcome
 from ..words import Backoff, OnDead
@@ -191,7 +191,7 @@ def _enqueue_batches(
     }
     # A router commits each call, so only a single call is atomic.
     size = len(payloads) if len(payloads) > BATCH and client.is_router() else BATCH
-    with client._borrow() as conn, queue_transaction(conn):
+    with database_of(client).transaction() as conn:
         for first in range(0, len(payloads), size):
             batch = payloads[first : first + size]
             arrays: dict[str, Any] = {name: [value] * len(batch) for name, value in per_job.items()}

@@ -11,7 +11,7 @@ from psycopg.errors import UndefinedTable
 from .._db._statements import LONGEST_MS
 from .._schema import _install
 from ..client import Client
-from ..client._views import view_rows
+from ..client._internal import database_of
 from ..errors import NotAllowed
 from ._base import AsJson, Dsn, Schema, open_client
 from ._options import integer_option
@@ -66,7 +66,7 @@ def queues(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = Fa
     """List the queues and their settings."""
     with open_client(dsn, schema, "observer") as client:
         columns = ", ".join(_AS_SECONDS.get(name, name) for name in QUEUE_COLUMNS)
-        found = view_rows(client, f"select {columns} from {{schema}}.queues order by queue")  # noqa: S608
+        found = database_of(client).query(f"select {columns} from {{schema}}.queues order by queue")  # noqa: S608
         options = _queue_options(client)
     rows = [
         {name: _setting(name, value) for name, value in zip(QUEUE_COLUMNS, row, strict=True)}
@@ -94,7 +94,7 @@ def _queue_options(client: Client) -> dict[str, dict[str, object]]:
         " from {schema}.queue_options order by name"
     )
     try:
-        rows = view_rows(client, query)
+        rows = database_of(client).query(query)
     except (UndefinedTable, NotAllowed):  # schema 0001, or only the privileges of that release
         return {}
     options: dict[str, dict[str, object]] = {}

@@ -8,7 +8,7 @@ from typing import Annotated, Any, TypeVar
 import typer
 
 from .._schema import _install
-from ..client._sync.isolation import queue_transaction
+from ..client._internal import database_of
 from ..errors import QueueNotFound
 from ..models import Swept
 from ._base import (
@@ -130,7 +130,7 @@ def call_for_each(
     with open_client(dsn, schema, "admin") as client:
         commits_each = len(keys) > 1 and client.is_router()
         try:
-            with client._borrow() as conn, queue_transaction(conn):
+            with database_of(client).transaction() as conn:
                 # A fixed lock order prevents deadlocks between concurrent commands.
                 for key in sorted(set(keys)):
                     results[key] = getattr(client, method)(key, conn=conn, **options)

@@ -13,7 +13,7 @@ from contextlib import suppress
 
 import typer
 
-from ..client._views import view_rows
+from ..client._internal import database_of
 from ..errors import NotAllowed
 from ._base import open_client, warn
 from ._lines import Limit, numbered_lines, read_text
@@ -29,7 +29,7 @@ def payload_limit(dsn: str, schema: str, queue: str | None = None) -> Limit:
     def limit() -> int:
         with open_client(dsn, schema, "producer") as client:
             try:
-                rows = view_rows(client, "select queue, max_payload from {schema}.queues")
+                rows = database_of(client).query("select queue, max_payload from {schema}.queues")
             except NotAllowed:  # A producer cannot read the view.
                 return MAX_PAYLOAD
         # White space and escape sequences make the input longer than the stored text.

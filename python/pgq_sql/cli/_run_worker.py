@@ -10,6 +10,7 @@ from typing import Any
 
 from .._db._conninfo import with_defaults
 from ..client import AsyncClient, Client
+from ..client._internal import database_of
 from ..worker import AsyncWorker, Report, Worker
 from ._base import grant_hint
 from ._output import print_json, to_json
@@ -34,8 +35,8 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Report:
     """Run the worker until it stops, then close its client."""
     client = worker._client if isinstance(worker, Worker) else worker._async_client
     with (
-        grant_hint(with_defaults(client._conninfo), client.schema, "worker")
-        if isinstance(client._conninfo, str | None)
+        grant_hint(with_defaults(database_of(client).conninfo), client.schema, "worker")
+        if isinstance(database_of(client).conninfo, str | None)
         else nullcontext()
     ):
         # Do not check the connection first: the worker waits for an unreachable database.
@@ -56,4 +57,5 @@ async def _run_async(worker: AsyncWorker, until_idle: bool) -> Report:
 
 def _unopened_pool(client: Client | AsyncClient) -> Any:
     """Return a context that opens and closes the client's pool, if it has one that is not open."""
-    return client._conninfo if getattr(client._conninfo, "closed", False) else nullcontext()
+    pool = database_of(client).conninfo
+    return pool if getattr(pool, "closed", False) else nullcontext()

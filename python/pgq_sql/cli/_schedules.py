@@ -10,7 +10,7 @@ import typer
 
 from .._schema import _install
 from ..client import Client
-from ..client._views import view_rows
+from ..client._internal import database_of
 from ..errors import InvalidArgument
 from ..words import Misfire, Overlap
 from . import _options
@@ -93,7 +93,8 @@ def list_(dsn: Dsn = "", schema: Schema = _install.SCHEMA, as_json: AsJson = Fal
 
 
 def _read_schedules(client: Client) -> list[dict[str, Any]]:
-    rows = view_rows(client, f"select {', '.join(COLUMNS)} from {{schema}}.schedules order by 1")  # noqa: S608
+    query = f"select {', '.join(COLUMNS)} from {{schema}}.schedules order by 1"  # noqa: S608
+    rows = database_of(client).query(query)
     found = [dict(zip(COLUMNS, row, strict=True)) for row in rows]
     for row in found:
         if jitter := row["retry_jitter"]:

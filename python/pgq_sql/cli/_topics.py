@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from .._schema import _install
-from ..client._views import view_rows
+from ..client._internal import database_of
 from . import _options
 from ._base import AsJson, Dsn, Schema, open_client
 from ._output import pluralize, print_json
@@ -88,7 +88,9 @@ def subscriptions(
     with open_client(dsn, schema, "observer") as client:
         if topic is None:
             query = "select pattern, queue from {schema}.subscriptions order by pattern, queue"
-            found = [(str(pattern), str(queue)) for pattern, queue in view_rows(client, query)]
+            found = [
+                (str(pattern), str(queue)) for pattern, queue in database_of(client).query(query)
+            ]
         else:
             found = sorted((route.pattern, route.queue) for route in client.test_routing(topic))
     if as_json:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from . import _async, _sync
-from ._loop_connector import LoopConnector, running_loop
 
 
 class Client(
@@ -60,14 +59,3 @@ class AsyncClient(
     or AsyncCursor, a SQLAlchemy AsyncConnection or AsyncSession with any driver, or an asyncpg
     connection. A client without a pool can be used in several event loops.
     """
-
-    def _blocking(self) -> Client:
-        """Return a sync client with the same settings and its own connections.
-
-        The callbacks of a pool run in the event loop that calls this method.
-        """
-        dsn, pool = self._connector.dsn, self._connector.pool
-        client = Client(dsn or "", schema=self.schema, dumps=self._dumps, loads=self._loads)
-        if pool is not None:
-            client._use(LoopConnector(async_pool=pool, loop=running_loop()))
-        return client

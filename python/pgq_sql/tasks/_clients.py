@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import sys
-import weakref
 from functools import cached_property
 from typing import Any, TypeVar
 
 from ..client import AsyncClient, Client
+from ..client._internal import database_of, for_handlers, with_database
 from ..errors import InvalidState
 
 C = TypeVar("C", Client, AsyncClient)
@@ -27,12 +27,13 @@ class Clients:
 
     def at_server_of(self, worker: Client | AsyncClient) -> Clients:
         """Return clients for the server of a worker, which differs if the tasks use a router."""
-        dsn, schema = worker._conninfo, worker.schema
+        dsn, schema = database_of(worker).conninfo, worker.schema
         given: list[Any] = self._given
-        if not isinstance(dsn, str) or any((c._conninfo, c.schema) == (dsn, schema) for c in given):
+        servers = [(database_of(client).conninfo, client.schema) for client in given]
+        if not isinstance(dsn, str) or (dsn, schema) in servers:
             return self
         if (dsn, schema) not in self._on_shards:
-            copies = [self._own(client, client._at(dsn, schema)) for client in given]
+            copies = [self._own(c, with_database(c, database_of(c).at(dsn, schema))) for c in given]
             self._on_shards.setdefault((dsn, schema), Clients(*copies))
         return self._on_shards[dsn, schema]
 
@@ -48,18 +49,19 @@ class Clients:
 
     @cached_property
     def transactions(self) -> Client:
-        return self._own(self.sync, self.sync._for_handlers(sys.maxsize))
+        return self._own(self.sync, for_handlers(self.sync, sys.maxsize))
 
     @cached_property
     def async_transactions(self) -> AsyncClient:
-        return self._own(self.async_, self.async_._for_handlers(sys.maxsize))
+        return self._own(self.async_, for_handlers(self.async_, sys.maxsize))
 
     def _get(self, kind: type[C]) -> C:
         for client in self._given:
             if isinstance(client, kind):
                 return client
         (given,) = self._given
-        dsn = given._conninfo
+        origin = database_of(given)
+        dsn = origin.conninfo
         # A pool serves only one kind of client, and a subclass's behaviour cannot be copied.
         if not isinstance(dsn, str | None) or type(given) not in (Client, AsyncClient):
             raise InvalidState(
@@ -67,21 +69,9 @@ class Clients:
                 hint="With a pool or a client subclass, pass both: Tasks(client, async_client).",
             )
         return self._own(
-            given, kind(dsn, schema=given.schema, dumps=given._dumps, loads=given._loads)
+            given, kind(dsn, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
         )
 
     def _own(self, origin: Client | AsyncClient, client: C) -> C:
-        origin._require_open()
-        client._on_close = []
-        if isinstance(client._conninfo, str | None):
-            origin._on_close.append(weakref.finalize(self, _close, client))
+        database_of(client).close_with(database_of(origin), self)
         return client
-
-
-def _close(client: Any) -> None:
-    # Unlike close(), this needs no event loop.
-    client._closed = client._source._closed = True
-    for callback in client._on_close:
-        callback()
-    while (conn := client._source._pop_idle()) is not None:
-        conn.pgconn.finish()

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from .._task_names import task_name
 from ..client import Client
-from ..errors import translated
+from ..client._internal import database_of
 from ..models import JobState, Unreadable
 from ..words import State
 
@@ -124,10 +124,8 @@ def _task_filter(
 
 def _stored(client: Client, payload: object) -> object:
     """Return `payload` after passing it through the client's encoder, jsonb and the decoder."""
-    _, values = client._statements.call("enqueue", {"payload": payload})
-    text = client._statements.fill("select %(payload)s::jsonb")
-    with translated(), client._borrow() as conn:
-        ((stored,),) = client._run(conn, text, values).fetchall()
+    database = database_of(client)
+    ((stored,),) = database.query("select %(payload)s::jsonb", payload=database.encode(payload))
     return stored
 
 

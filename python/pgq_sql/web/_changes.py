@@ -10,6 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from .._db._columns import COLUMNS
+from ..client._internal import database_of
 from ..errors import translated
 from . import _filter
 from ._actions import ACTIONS, OUTCOMES
@@ -112,7 +113,7 @@ def matching(request: Request) -> Response:
     first_id = last_id - last_id % _IDS_PER_SHARD if is_router else 0
     cursor = f"{max(first_id - 1, 0)}:{last_id}"
     for dry_run, verify in _passes(is_router):
-        with translated(), client_of(request)._borrow() as conn, conn.transaction():
+        with translated(), database_of(client_of(request)).borrow() as conn, conn.transaction():
             rows = select(request, columns, _CHANGE, conn, cursor=cursor, dry_run=dry_run, **values)
             outcomes = [row["outcome"] for row in rows]
             if verify and (changed := outcomes.count(success)) > count:
@@ -136,7 +137,7 @@ def letters(request: Request) -> Response:
     count, last_id = _confirmed(request, "count"), _confirmed(request, "last_id")
     values = {"queue": queue, "n": min(count, BATCH)}
     for dry_run, verify in _passes(client.is_router()):
-        with translated(), client._borrow() as conn, conn.transaction():
+        with translated(), database_of(client).borrow() as conn, conn.transaction():
             redriven = select(request, ["letter_id"], _REDRIVE, conn, dry_run=dry_run, **values)
             if verify and any(row["letter_id"] > last_id for row in redriven):
                 problem = "Some of the confirmed dead letters are gone."

@@ -17,13 +17,12 @@ import psycopg
 from .. import errors
 from .._db._conninfo import Connection, Pool
 from ..client import Client
-from ..client._sync.connections import Source
-from ..client._sync.isolation import queue_transaction
+from ..client._internal import Source, database_of, queue_transaction
 
 OLDEST_RELEASE = "0002"
 MAX_TIMEOUT = 86_400
 
-_IS_ADMIN = b"""\
+_IS_ADMIN = """\
 select pg_catalog.has_function_privilege(
   pg_catalog.quote_ident(%(schema)s) || '.pause_queue(text)', 'execute')"""
 
@@ -64,7 +63,8 @@ def open_client(conninfo: str | Pool | None, schema: str, timeout: float) -> Cli
             f"statement_timeout must be above 0 and at most {MAX_TIMEOUT} seconds, not {timeout:g}"
         )
     client = Client(conninfo, schema=schema, loads=partial(json.loads, parse_float=Decimal))
-    client._source = _TimedConnections(client._source, math.ceil(timeout * 1000))
+    database = database_of(client)
+    database.source = _TimedConnections(database.source, math.ceil(timeout * 1000))
     return client
 
 
@@ -76,8 +76,7 @@ def check_access(client: Client) -> bool:
             f' but schema "{client.schema}" is at {release}',
             hint="Run `pgq migrate` to upgrade it.",
         )
-    with errors.translated(), client._borrow() as conn:
-        ((is_admin,),) = client._run(conn, _IS_ADMIN, {"schema": client.schema}).fetchall()
+    ((is_admin,),) = database_of(client).query(_IS_ADMIN, schema=client.schema)
     return bool(is_admin)
 
 

@@ -10,7 +10,7 @@ from starlette.requests import Request
 
 from .._db._conninfo import Connection
 from ..client import Client
-from ..errors import translated
+from ..client._internal import database_of
 
 PAGE = 50
 BOUND = 1000
@@ -34,13 +34,14 @@ def select(
     **values: object,
 ) -> list[Row]:
     """Run `select columns from source`. The last word of each column is its key in a row."""
-    client = client_of(request)
+    database = database_of(client_of(request))
+    query = f"select {', '.join(columns)} from {source}"  # noqa: S608
     if conn is None:
-        with translated(), client._borrow() as own:
-            return select(request, columns, source, own, **values)
-    query = client._statements.fill(f"select {', '.join(columns)} from {source}")  # noqa: S608
+        rows = database.query(query, **values)
+    else:
+        rows = database.run(conn, database.statements.fill(query), values).fetchall()
     names = [column.split()[-1] for column in columns]
-    return [dict(zip(names, row, strict=True)) for row in client._run(conn, query, values)]
+    return [dict(zip(names, row, strict=True)) for row in rows]
 
 
 def integer(name: str, text: str) -> int:

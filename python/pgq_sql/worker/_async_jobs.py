@@ -11,6 +11,7 @@ from psycopg import AsyncConnection
 
 from .._db._caller_transaction import AsyncJoinable
 from ..client import AsyncClient
+from ..client._internal import database_of
 from ..models import Child
 from ._jobs import HeldJob, ids_and_tokens
 from ._transaction import (
@@ -33,7 +34,7 @@ class AsyncRunningJob(HeldJob):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks the job. See `RunningJob.transaction`."""
         client, call_timeout = require_context(self._context)
-        async with client._borrow() as conn:
+        async with database_of(client).borrow() as conn:
             with abortable([self], conn, call_timeout) as call, ExitStack() as after_commit:
                 async with conn.transaction():
                     if self._transaction.setup:
@@ -66,7 +67,7 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks every job. See `Batch.transaction`."""
         client, call_timeout = require_context(self[0]._context)
-        async with client._borrow() as conn:
+        async with database_of(client).borrow() as conn:
             with abortable(self, conn, call_timeout) as call, ExitStack() as after_commit:
                 async with conn.transaction():
                     with handler_block(call, conn):

@@ -12,6 +12,7 @@ from .._db import _fork
 from .._db._caller_transaction import Joinable
 from .._db._conninfo import Connection
 from ..client import Client
+from ..client._internal import database_of
 from ..models import Child, Job
 from ._durations import checked_delay
 from ._transaction import (
@@ -99,7 +100,7 @@ class RunningJob(HeldJob):
         """
         client, call_timeout = require_context(self._context)
         with (
-            client._borrow() as conn,
+            database_of(client).borrow() as conn,
             abortable([self], conn, call_timeout) as call,
             ExitStack() as after_commit,
             conn.transaction(),
@@ -147,7 +148,7 @@ class Batch(tuple[RunningJob, ...]):
         """
         client, call_timeout = require_context(self[0]._context)
         with (
-            client._borrow() as conn,
+            database_of(client).borrow() as conn,
             abortable(self, conn, call_timeout) as call,
             ExitStack() as after_commit,
             conn.transaction(),

@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Protocol
 
 from ..client import Client
-from ..client._sync.isolation import read_committed
+from ..client._internal import database_of, read_committed
 from ..models import Extension
 from ._call_timeout import CallTimeout, NoResponse
 from ._jobs import HeldJob, ids_and_tokens
@@ -173,7 +173,7 @@ class Leases:
         sent_at = time.monotonic()
         try:
             with (
-                self._client._borrow() as conn,
+                database_of(self._client).borrow() as conn,
                 self._call_timeout.guard(conn, timeout),
                 read_committed(conn),
             ):
@@ -186,7 +186,7 @@ class Leases:
     def _renew_by_halves(self, jobs: Sequence[HeldJob]) -> None:
         """Bisect a renewal that timed out, so that one locked row does not block the others."""
         timeout = self._shortest(jobs) * BISECT_TIMEOUT
-        with self._client._borrow() as conn, self._call_timeout.guard(conn, timeout):
+        with database_of(self._client).borrow() as conn, self._call_timeout.guard(conn, timeout):
             conn.execute("select")  # raises if the cause is an outage and not a lock
         if len(jobs) > 1:
             middle = len(jobs) // 2

@@ -18,7 +18,7 @@ from psycopg.pq import ConnStatus
 from .._db import _fork
 from .._db._conninfo import Connection
 from ..client import Client
-from ..client._sync.isolation import read_committed
+from ..client._internal import database_of, read_committed
 from ..errors import InvalidState, QueueNotFound
 from ._call_timeout import CallTimeout
 from ._log import log
@@ -164,7 +164,7 @@ class _Session:
         )
         with self._call_timeout():
             self._conn.execute(sql.SQL("listen {}").format(channel))
-        with listener._client._borrow() as other, listener._call_timeout.guard(other):
+        with database_of(listener._client).borrow() as other, listener._call_timeout.guard(other):
             other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
         deadline = time.monotonic() + PROBE_TIMEOUT
         while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:

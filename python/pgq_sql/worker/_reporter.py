@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import json
 import os
 import secrets
@@ -13,9 +12,9 @@ from dataclasses import asdict
 from datetime import timedelta
 
 from .._db._conninfo import Connection
-from .._db._statements import Statements
 from .._schema._versions import PACKAGE
 from ..client import Client
+from ..client._internal import database_of
 from ._call_timeout import CallTimeout
 from ._handler_calls import HandlerCalls
 from ._log import log
@@ -49,9 +48,8 @@ class Reporter:
         queues: Iterable[str],
         concurrency: int,
     ) -> None:
-        self._client = copy.copy(client)
         # The application's encoder may wrap or encrypt values.
-        self._client._statements = Statements(client.schema, json.dumps)
+        self._database = database_of(client).with_codec(json.dumps, json.loads)
         self._calls = calls
         self._outage = outage
         self._call_timeout = call_timeout
@@ -86,10 +84,12 @@ class Reporter:
             self._report(stopped=True)
 
     def _report(self, *, stopped: bool) -> None:
-        client = self._client
+        database = self._database
         try:
-            with client._borrow() as conn, self._call_timeout.guard(conn):
-                ((allowed,),) = client._run(conn, CAN_REPORT, {"schema": client.schema}).fetchall()
+            with database.borrow() as conn, self._call_timeout.guard(conn):
+                ((allowed,),) = database.run(
+                    conn, CAN_REPORT, {"schema": database.schema}
+                ).fetchall()
                 if allowed and self._unconfirmed is not None:
                     self._send(conn, stopped=False)
                 counts = self._calls.take_activity()
@@ -103,7 +103,7 @@ class Reporter:
 
     def _send(self, conn: Connection, *, stopped: bool) -> None:
         stuck = len(self._calls.stuck)
-        self._client._execute(
+        self._database.execute(
             conn,
             "report_worker",
             worker=self._worker,

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 import psycopg
 
-from ..client._sync.base import Row
+from ..client._internal import Row
 from ._jobs import HeldJob
 from ._polling import QueuePoller
 from ._prefetch import PREFETCH_BYTES

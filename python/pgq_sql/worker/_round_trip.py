@@ -16,8 +16,7 @@ from .._db._conninfo import Connection
 from .._db._records import server_encoding
 from .._db._router_guard import IS_ROUTER
 from ..client import Client
-from ..client._sync.base import Row
-from ..client._sync.isolation import read_committed
+from ..client._internal import Row, database_of, read_committed
 from ..errors import InvalidState, VersionMismatch, translated
 from ._call_timeout import CallTimeout
 from ._consumers import is_pattern
@@ -57,18 +56,18 @@ class RoundTrip:
         make_job: Callable[..., HeldJob],
         call_timeout: CallTimeout,
     ) -> None:
-        self._client = client
+        self._client, self._database = client, database_of(client)
         self._call_timeout = call_timeout
         self._make_job = make_job
         self._worker = worker
-        self._due_in = client._statements.fill(DUE_IN)
+        self._due_in = self._database.statements.fill(DUE_IN)
         self.combined = False
         """Whether `check` found that `settle_and_claim` and `poll_queues` can be used."""
 
     def is_serializable(self, result: object) -> bool:
         """Return whether the client's `dumps` can encode `result`."""
         try:
-            self._client._statements.call("ack", {"result": result})
+            self._database.statements.call("ack", {"result": result})
         except Exception:
             return False
         return True
@@ -101,7 +100,7 @@ class RoundTrip:
         with self._connection() as conn:
             self._reject_router(conn)
             self._client.check(conn=conn)
-            ((self.combined,),) = self._client._run(
+            ((self.combined,),) = self._database.run(
                 conn, CAN_COMBINE, {"schema": self._client.schema}
             ).fetchall()
             for name in queues:
@@ -114,8 +113,8 @@ class RoundTrip:
                     self._client.next_run_at(name, conn=conn)
 
     def _reject_router(self, conn: Connection) -> None:
-        values: dict[str, object] = {"marker": self._client._router_marker}
-        if self._client._run(conn, IS_ROUTER.encode(), values).fetchall() == [(True,)]:
+        values: dict[str, object] = {"marker": self._database.router_marker}
+        if self._database.run(conn, IS_ROUTER.encode(), values).fetchall() == [(True,)]:
             raise InvalidState(
                 "a worker must connect to its shard, not to a router",
                 hint="Pass find_shard=True to the worker, or run `pgq worker --find-shard`."
@@ -131,7 +130,7 @@ class RoundTrip:
     def _connection(self, timeout: float = math.inf) -> Iterator[Connection]:
         with (
             translated(),
-            self._client._borrow() as conn,
+            self._database.borrow() as conn,
             self._call_timeout.guard(conn, timeout),
             read_committed(conn),
         ):
@@ -148,7 +147,7 @@ class RoundTrip:
             if with_result := [one for one in settlements if one.result is not None]:
                 self._drop_unstorable_results(with_result, server_encoding(conn))
                 arguments["results"] = [one.result for one in settlements]
-            return self._client._execute(conn, function, **arguments)
+            return self._database.execute(conn, function, **arguments)
 
     def _settle_and_claim(
         self, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest], timeout: float
@@ -198,7 +197,7 @@ class RoundTrip:
         if requests:
             queues = [request.poller.name for request in requests]
             with self._connection(timeout) as conn:
-                rows = self._client._run(
+                rows = self._database.run(
                     conn, self._due_in, {"queues": " ".join(queues)}
                 ).fetchall()
             for request, (due_in,) in zip(requests, rows, strict=True):
@@ -220,7 +219,7 @@ class RoundTrip:
         if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED):
             return
         for one in acks:
-            _, values = self._client._statements.call("ack", {"result": one.result})
+            _, values = self._database.statements.call("ack", {"result": one.result})
             if not can_store(str(values.get("result", "")), encoding):
                 message = "result dropped: database encoding %s cannot store it"
                 log_job(logging.WARNING, one.job, message, encoding)

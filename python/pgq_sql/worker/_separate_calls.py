@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 import psycopg
 
-from ..client._sync.base import Row
+from ..client._internal import Row
 from ._log import log_job
 from ._requests import ClaimRequest, json_bytes
 from ._settlements import ACKED_WITHOUT_RESULT, Settlement

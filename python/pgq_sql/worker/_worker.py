@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 
 from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
+from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
 from ._async_jobs import AsyncBatch, AsyncRunningJob
 from ._async_runner import AsyncRunner, in_thread
@@ -106,14 +107,15 @@ class _Worker(HasApplication):
         options = self._options
         if not options.find_shard:
             return client, options
-        router = self._client._for_worker(1, self.worker, nullcontext, lambda: self._stopping)
-        with closing(router._source):
+        router = for_worker(self._client, 1, self.worker, nullcontext, lambda: self._stopping)
+        with closing(database_of(router).source):
             found = find_placement(
                 router, self._consumers, options.schedules, lambda: self._stopping
             )
         if found is None:
             return client, options
-        return client._for_shard(found.shard), replace(options, schedules=found.schedules)
+        on_shard = with_database(client, database_of(client).for_shard(found.shard))
+        return on_shard, replace(options, schedules=found.schedules)
 
     def _start(
         self,
@@ -135,10 +137,10 @@ class _Worker(HasApplication):
                 start_runner = runner.start
             watchdog = Watchdog()
             call_timeout = CallTimeout(watchdog)
-            blocking = client if isinstance(client, Client) else client._blocking()
+            blocking = client if isinstance(client, Client) else blocking_client(client)
             # Use a separate pool, because handlers may hold all of the client's connections.
-            self._own_client = blocking._for_worker(
-                CONNECTIONS, self.worker, call_timeout.guard, lambda: watchdog.aborting
+            self._own_client = for_worker(
+                blocking, CONNECTIONS, self.worker, call_timeout.guard, lambda: watchdog.aborting
             )
             if self._options.processes:
                 self._own_client = passing_json_through(self._own_client)
@@ -178,13 +180,13 @@ class _Worker(HasApplication):
         return self.report
 
     def _finish(self) -> None:
-        self._own_client._source.close()
+        database_of(self._own_client).source.close()
         with self._lock:
             self._dispatcher = None
             self._closed = self._stopping
 
     def _connect_listener(self) -> Connection:
-        return self._own_client._connect(self._options.listener_dsn)
+        return database_of(self._own_client).connect(self._options.listener_dsn)
 
     def _on_signal(self) -> None:
         self.stop(now=self._stopping)
@@ -270,7 +272,7 @@ class Worker(_Worker):
         with handle_signals(self._on_signal) if signals else nullcontext():
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
-            transactions = client._for_handlers(self._options.concurrency, self.worker)
+            transactions = for_handlers(client, self._options.concurrency, self.worker)
             dispatcher = self._start(
                 client,
                 options,
@@ -283,7 +285,7 @@ class Worker(_Worker):
                 dispatcher.run(until_idle)
             finally:
                 self._finish()
-                transactions._source.close()
+                database_of(transactions).source.close()
         return self._result()
 
 
@@ -319,7 +321,7 @@ class AsyncWorker(_Worker):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")
         self._async_client = client
         super().__init__(
-            client._blocking(),
+            blocking_client(client),
             handlers,
             worker,
             Options(
@@ -353,7 +355,7 @@ class AsyncWorker(_Worker):
 
         with handle_signals(on_signal) if signals else nullcontext():
             # The constructor may have run outside this loop, which must run a pool's callbacks.
-            self._client = self._async_client._blocking()
+            self._client = blocking_client(self._async_client)
             client, options = self._async_client, self._options
             if options.find_shard:
                 try:
@@ -361,7 +363,7 @@ class AsyncWorker(_Worker):
                 except asyncio.CancelledError:
                     self.stop(now=True)
                     raise
-            transactions = client._for_handlers(self._options.concurrency, self.worker)
+            transactions = for_handlers(client, self._options.concurrency, self.worker)
             dispatcher = self._start(
                 client, options, tasks.start, AsyncRunningJob, AsyncBatch, transactions
             )
@@ -371,7 +373,7 @@ class AsyncWorker(_Worker):
             finally:
                 self._finish()
                 await tasks.wait_closed()
-                await transactions._source.close()
+                await database_of(transactions).source.close()
         return self._result()
 
     async def _wait_for_dispatcher(self, running: asyncio.Future[None]) -> None:

@@ -7,6 +7,7 @@ import pytest
 
 from pgq_sql import Client, Finding
 from pgq_sql.cli import _doctor
+from pgq_sql.client._internal import Database
 from support.cli import UNREACHABLE, pgq
 from support.fixtures import dbname_of
 from support.pgbouncer import PROGRAM, Pgbouncer
@@ -83,7 +84,7 @@ def test_clocks(monkeypatch, database, client):
 
 def test_notifications_that_do_not_arrive(monkeypatch, database, client):
     monkeypatch.setattr(_doctor, "PROBE_TIMEOUT", 0.1)
-    monkeypatch.setattr(_doctor, "view_rows", lambda *_: [])
+    monkeypatch.setattr(Database, "query", lambda *_: [])
     (found,) = _doctor._check_notifications(client)
     assert (found.severity, found.finding) == ("warning", "no notifications")
     assert "not received" in found.detail
@@ -110,6 +111,6 @@ def test_listen_fails_on_a_standby(monkeypatch, database, client):
     def reject(_):
         raise psycopg.errors.ReadOnlySqlTransaction("cannot execute LISTEN during recovery")
 
-    monkeypatch.setattr(Client, "_connect", reject)
+    monkeypatch.setattr(Database, "connect", reject)
     (found,) = doctor(database)
     assert found["detail"] == "LISTEN failed: cannot execute LISTEN during recovery"

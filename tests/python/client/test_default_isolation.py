@@ -11,7 +11,6 @@ from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, QueueNotFound, Schedule, Worker
 from pgq_sql.client._sync import isolation
-from pgq_sql.client._views import view_rows
 from pgq_sql.testing import drain
 from support.cli import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
@@ -27,7 +26,7 @@ def set_default(conn, level):
 
 
 def level_of(client):
-    return view_rows(client, "select current_setting('transaction_isolation')")[0][0]
+    return client._database.query("select current_setting('transaction_isolation')")[0][0]
 
 
 @pytest.fixture
@@ -167,7 +166,7 @@ def test_default_changes_behind_a_pooler(bouncer, conn, monkeypatch):
 def test_usual_default_takes_one_round_trip(database, tmp_path):
     trace = tmp_path / "trace"
     with Client(database) as client, trace.open("w") as file:
-        with client._borrow() as own:
+        with client._database.borrow() as own:
             own.pgconn.trace(file.fileno())
         client.sweep()
         own.pgconn.untrace()

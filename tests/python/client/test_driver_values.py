@@ -35,9 +35,9 @@ def query(app, text, **values):
     """Run a statement that has psycopg placeholders, and return its rows."""
     client = app.client
     if isinstance(app.conn, psycopg.Connection):
-        return client._run(app.conn, text.encode(), values).fetchall()
+        return client._database.run(app.conn, text.encode(), values).fetchall()
     fetch = (async_joined if isinstance(client, AsyncClient) else joined)(app.conn)
-    return client._reader.rows(app.wait(fetch(*as_records(text.encode(), values))))
+    return client._database.reader.rows(app.wait(fetch(*as_records(text.encode(), values))))
 
 
 VALUES = {
@@ -235,7 +235,7 @@ class TestErrors:
 
     def test_no_schema(self, app):
         kind = type(app.client)
-        app.client = kind(app.client._conninfo, schema="nowhere")
+        app.client = kind(app.client._database.conninfo, schema="nowhere")
         with pytest.raises(pgq_sql.VersionMismatch, match="nowhere"):
             app.call("enqueue", "q")
 

@@ -40,7 +40,7 @@ def exit_code(function):
 
 
 def backend(client):
-    with client._borrow() as conn:
+    with client._database.borrow() as conn:
         return conn.execute("select pg_backend_pid()").fetchone()
 
 

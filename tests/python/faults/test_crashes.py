@@ -55,7 +55,7 @@ def test_at_most_one_call_fails_after_a_restart(private, private_database, mode)
         # A client keeps as many idle connections as it has used at the same time.
         with ExitStack() as stack:
             for _ in range(4):
-                stack.enter_context(direct._borrow())
+                stack.enter_context(direct._database.borrow())
 
         private.restart(mode)
 

@@ -111,11 +111,12 @@ class TestQueues:
     def test_one_statement_for_all_queues(self, client, monkeypatch):
         for number in range(20):
             client.create_queue(f"q{number}")
-        run = Mock(side_effect=client._run)
-        monkeypatch.setattr(client, "_run", run)
+        query = Mock(side_effect=client._database.query)
+        monkeypatch.setattr(client._database, "query", query)
         samples = scraped(registry(QueueMetrics(client)))
         assert len([name for name in samples if "paused" in name]) == 21
-        run.assert_called_once()
+        assert sum("queue_stats" in call.args[0] for call in query.call_args_list) == 1
+        assert query.call_count == 2  # the other one asks whether the server is a router
 
     def test_observer_role_can_scrape(self, as_role):
         observer = as_role("observer").info
@@ -143,7 +144,7 @@ class TestQueues:
         scrape = registry(QueueMetrics(client))
         assert scraped(scrape)["pgq_up"] == 1
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(client._source, "_connect", Connector(f"host={tmp_path}").open)
+            patch.setattr(client._database.source, "_connect", Connector(f"host={tmp_path}").open)
             admin.execute(
                 "select pg_terminate_backend(pid, 10000) from pg_stat_activity"
                 " where datname = current_database() and application_name = 'pgq_sql'"

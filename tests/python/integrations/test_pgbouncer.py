@@ -84,16 +84,16 @@ def test_client_suite_through_pgbouncer(server):
 
 class TestPreparedStatements:
     def test_prepared_on_a_direct_connection(self, database):
-        with Client(database)._connect() as own:
+        with Client(database)._database.connect() as own:
             assert own.prepare_threshold == 5
 
     def test_not_prepared_behind_a_pooler(self, database, bouncer):
         dsn = bouncer().dsn(dbname_of(database))
-        with Client(dsn)._connect() as own:
+        with Client(dsn)._database.connect() as own:
             assert own.prepare_threshold is None
 
         async def act():
-            async with await AsyncClient(dsn)._connect() as own:
+            async with await AsyncClient(dsn)._database.connect() as own:
                 assert own.prepare_threshold is None
 
         asyncio.run(act())
@@ -147,7 +147,7 @@ class TestWorkerPolls:
                 wait_until(lambda: worker.report.acked >= 50, WAIT_TIMEOUT)
                 # The listener retries, warns once, and leaves no lock on the pooled session.
                 wait_until(lambda: len(attempts) > 3, WAIT_TIMEOUT)
-            with client._connect() as pooled:
+            with client._database.connect() as pooled:
                 left = pooled.execute("select pg_listening_channels()").fetchall()
         assert set(attempts) == {0}
         assert left == []

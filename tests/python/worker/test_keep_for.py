@@ -43,7 +43,7 @@ def test_coroutine_transaction(database, kept):
 
 
 def test_child_process(client, kept, monkeypatch):
-    monkeypatch.setenv("PGQ_DSN", client._conninfo)
+    monkeypatch.setenv("PGQ_DSN", client._database.conninfo)
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     assert Worker(client, {"q": keep_for_payload}, processes=1).run(until_idle=True).acked == 3
     assert kept() == [900, 600]

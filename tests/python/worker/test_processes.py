@@ -35,7 +35,7 @@ slow = pytest.mark.slow
 
 @pytest.fixture(autouse=True)
 def environment(monkeypatch, client):
-    monkeypatch.setenv("PGQ_DSN", client._conninfo)
+    monkeypatch.setenv("PGQ_DSN", client._database.conninfo)
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
 
 
@@ -160,7 +160,7 @@ def test_a_batch_with_a_custom_codec_and_a_lost_job(client, conn):
     client.alter_queue("q", visibility_timeout=2 * SECOND)
     client.enqueue_many("q", [1, {"a": 1}, 3, "unreadable"])
     dumps = partial(json.dumps, default=dict)
-    with Client(client._conninfo, dumps=dumps, loads=app.loads) as custom:
+    with Client(client._database.conninfo, dumps=dumps, loads=app.loads) as custom:
         worker = Worker(custom, {"q": BatchConsumer(app.batch)}, processes=1)
         with running(worker):
             assert effects(conn) == [3]
@@ -171,7 +171,7 @@ def test_a_batch_with_a_custom_codec_and_a_lost_job(client, conn):
 
 def test_coroutines_share_one_loop(client, conn):
     async def main():
-        async with AsyncClient(client._conninfo) as own:
+        async with AsyncClient(client._database.conninfo) as own:
             return await AsyncWorker(own, {"q": app.coroutine}, processes=1).run(until_idle=True)
 
     client.enqueue_many("q", [1, 2])
@@ -229,7 +229,7 @@ if __name__ == "__main__":
 client = Client(ConnectionPool(DSN, open=True))
 if __name__ == "__main__":
     print(Worker(client, {"q": transaction}, processes=1).run(until_idle=True))
-    client._conninfo.close()""",
+    client._database.conninfo.close()""",
     "async pool": """
 pool = AsyncConnectionPool(DSN, open=False)
 async def main():

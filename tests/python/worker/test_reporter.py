@@ -10,6 +10,7 @@ import psycopg
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+from pgq_sql.client._internal import Database
 from pgq_sql.worker import _reporter
 from support.cli import pgq, pgq_json
 from support.servers import wait_until
@@ -74,7 +75,7 @@ def test_child_processes_are_reported_by_the_parent(client):
 
 @pytest.mark.parametrize("committed", [False, True])
 def test_failed_report_is_counted_once(client, monkeypatch, committed):
-    execute, failed = Client._execute, []
+    execute, failed = Database.execute, []
 
     def fail_once(self, conn, function, **arguments):
         if failed or not arguments.get("counts", {}).get("q", {}).get("completed"):
@@ -84,7 +85,7 @@ def test_failed_report_is_counted_once(client, monkeypatch, committed):
         failed.append(function)
         raise psycopg.OperationalError("simulated outage")
 
-    monkeypatch.setattr(Client, "_execute", fail_once)
+    monkeypatch.setattr(Database, "execute", fail_once)
     client.enqueue("q")
     gate = Gate()
     with running(Worker(client, {"q": gate})):

@@ -170,7 +170,7 @@ class TestFind:
     @pytest.mark.usefixtures("no_polling")
     def test_job_enqueued_before_listen(self, client):
         started, go = threading.Event(), threading.Event()
-        connect = client._connect
+        connect = client._database.connect
 
         def late():
             started.set()

@@ -120,7 +120,7 @@ def test_options_for_listener_dsn(dsn, expected):
 @pytest.mark.parametrize("callback", [False, True])
 def test_renewals_have_a_connection_while_the_loop_is_blocked(client, database, callback):
     async def handler(_job):
-        with worker._own_client._borrow():  # as the dispatcher does during a slow call
+        with worker._own_client._database.borrow():  # as the dispatcher does during a slow call
             assert worker._own_client.check()
 
     client.enqueue("q")

@@ -168,11 +168,11 @@ def test_a_cancelled_wait_for_a_connection_wakes_another(database):
             gate = asyncio.Event()
 
             async def hold():
-                async with client._borrow():
+                async with client._database.borrow():
                     await gate.wait()
 
             holders = [asyncio.create_task(hold()) for _ in range(8)]
-            while client._source._slots().in_use < 8:
+            while client._database.source._slots().in_use < 8:
                 await asyncio.sleep(0.01)
             waiting = [asyncio.create_task(client.schema_version()) for _ in range(2)]
             await asyncio.sleep(0.05)

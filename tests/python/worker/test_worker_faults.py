@@ -131,7 +131,7 @@ class TestLeases:
         with running(worker):
             gate.wait(1)
             with monkeypatch.context() as outage:
-                outage.setattr(worker._own_client._source, "connection", unreachable)
+                outage.setattr(worker._own_client._database.source, "connection", unreachable)
                 # The local clock detects the expiry.
                 assert gate.jobs[0].lost.wait(WAIT_TIMEOUT)
             gate.open.set()

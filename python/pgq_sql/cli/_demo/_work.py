@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from ...client import Client
+from ...client._internal import database_of
 from ...errors import PgqError
 from ...worker import Report, Worker
 from ...worker._jobs import RunningJob
@@ -179,11 +180,8 @@ class Demo:
         """Enqueue a missing file, and return the dead job's attempts and error class."""
         job_id = self.send(str(missing), max_attempts=ATTEMPTS, retry_delay=BACKOFF)
         self.wait(lambda: self.report.dead > 0, lambda: self.report)
-        with self.client._borrow() as conn:
-            query = self.client._statements.fill(
-                "select attempt, error from {schema}.dead_jobs where job_id = %(job_id)s"
-            )
-            attempts, error = self.client._run(conn, query, {"job_id": job_id}).fetchall()[0]
+        query = "select attempt, error from {schema}.dead_jobs where job_id = %(job_id)s"
+        attempts, error = database_of(self.client).query(query, job_id=job_id)[0]
         return attempts, error.partition(":")[0]
 
     def ping(self) -> list[float]:

@@ -12,6 +12,7 @@ from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
 from ..._db._conninfo import AsyncPool, check_pool, is_alive
+from ..._db._psycopg_private import idle_connections
 from ...errors import InvalidState
 from .._variants import async_shared
 
@@ -107,6 +108,12 @@ class OwnConnections:
         while (conn := self._pop_idle()) is not None:
             await conn.close()
 
+    def close_now(self) -> None:
+        """Close the connections without an event loop."""
+        self._closed = True
+        while (conn := self._pop_idle()) is not None:
+            conn.pgconn.finish()
+
     def _pop_idle(self) -> AsyncConnection[Any] | None:
         try:
             return self._idle.pop()
@@ -151,7 +158,7 @@ class PoolConnections:
             self._in_child = OwnConnections(self._connect, self._pool.max_size)
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
-                _fork.connections.update(self._pool._pool)
+                _fork.connections.update(idle_connections(self._pool))
 
     def connection(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
         return self._borrow() if self._in_child is None else self._in_child.connection()

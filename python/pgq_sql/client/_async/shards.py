@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import copy
 from typing import Self
 
-from ..._db._conninfo import with_address
 from ..._db._router_guard import IS_ROUTER
-from ...errors import InvalidState, translated
 from ...models import Shard, ShardAddress
-from .base import BaseClient, Row
+from .base import BaseClient
 
 _SHARDS = """select shard, conninfo, schema, reachable, schema_version, error
     from {schema}.list_shards() order by shard"""
@@ -21,18 +18,20 @@ class FindingShards(BaseClient):
 
     async def is_router(self) -> bool:
         """Return whether the client's schema is a router."""
-        ((found,),) = await self._query(IS_ROUTER, marker=self._router_marker)
+        ((found,),) = await self._database.query(IS_ROUTER, marker=self._database.router_marker)
         return bool(found)
 
     async def list_shards(self) -> list[Shard]:
         """Return the router's shards. The list is empty if the server is not a router."""
-        return [Shard(*row) for row in await self._query(_SHARDS)] if await self.is_router() else []
+        if not await self.is_router():
+            return []
+        return [Shard(*row) for row in await self._database.query(_SHARDS)]
 
     async def queue_shard(self, queue: str) -> ShardAddress | None:
         """Return the shard on which a queue is placed, or None if the server is not a router."""
         if not await self.is_router():
             return None
-        (row,) = await self._query(_QUEUE_SHARD, queue=queue)
+        (row,) = await self._database.query(_QUEUE_SHARD, queue=queue)
         return ShardAddress(*row)
 
     async def shard_client(self, queue: str) -> Self:
@@ -40,25 +39,4 @@ class FindingShards(BaseClient):
 
         It has this client's login and connection options. This client must not use a pool.
         """
-        return self._for_shard(await self.queue_shard(queue))
-
-    def _for_shard(self, shard: ShardAddress | None) -> Self:
-        if not isinstance(self._conninfo, str | None):
-            raise InvalidState(
-                "a client with a pool cannot connect to a shard",
-                hint="Create a pool for the address that queue_shard() returns.",
-            )
-        if shard is None:
-            return self._at(self._conninfo, self.schema)
-        return self._at(with_address(self._connector.dsn or "", shard.conninfo), shard.schema)
-
-    def _at(self, conninfo: str | None, schema: str) -> Self:
-        """Return a client of the same class and codec for another installation."""
-        clone = copy.copy(self)
-        BaseClient.__init__(clone, conninfo, schema=schema, dumps=self._dumps, loads=self._loads)
-        return clone
-
-    async def _query(self, template: str, **values: object) -> list[Row]:
-        self._require_open()
-        with translated():
-            return await self._own_rows(self._statements.fill(template), values)
+        return self._with(self._database.for_shard(await self.queue_shard(queue)))

@@ -9,7 +9,6 @@ from psycopg.rows import scalar_row
 from ..._db._caller_transaction import AsyncJoinable
 from ...errors import InvalidArgument, translated
 from .base import BaseClient
-from .isolation import queue_transaction
 
 BATCH_CHARACTERS = 1 << 19
 
@@ -33,9 +32,9 @@ class Transferring(BaseClient):
             for (line,) in await self._rows(conn, "export_jobs", **arguments):
                 yield line
             return
-        call = self._statements.call("export_jobs", arguments)
+        call = self._database.statements.call("export_jobs", arguments)
         with translated():
-            async with self._borrow() as own, queue_transaction(own):
+            async with self._database.transaction() as own:
                 await own.execute("set local client_encoding = 'UTF8'")
                 async with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
                     await cursor.execute(*call)
@@ -58,7 +57,7 @@ class Transferring(BaseClient):
         if isinstance(lines, str | bytes):
             raise TypeError(f"lines must be an iterable of str, not {type(lines).__name__}")
         if conn is None:
-            async with self._borrow() as own, queue_transaction(own):
+            async with self._database.transaction() as own:
                 return await self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):

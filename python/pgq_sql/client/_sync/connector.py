@@ -12,6 +12,8 @@ from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
 from ..._db._conninfo import AnyConnection, Pool, options_for_dsn, with_defaults
+from ..._db._psycopg_private import configure_callback, share_prepared_statements
+from ...errors import VersionMismatch
 from .._variants import evaluated
 from .isolation import inspect_session, set_session_default
 
@@ -31,8 +33,8 @@ class OwnConnection(Connection[Any]):
     def adopt(cls, origin: AnyConnection) -> Self:
         """Take over the session of a sync or async connection, without its factories."""
         conn = cls(origin.pgconn)
-        # The origin must live as long as the session, and prepared statement names must not repeat.
-        conn._origin, conn._prepared = origin, origin._prepared
+        conn._origin = origin  # it must live as long as the session
+        share_prepared_statements(origin, conn)
         return conn
 
 
@@ -78,7 +80,7 @@ class Connector:
             return self._connect(Connection, self.dsn, {"autocommit": True})
         try:
             return self._open_like(self.pool)
-        except OperationalError:
+        except (OperationalError, VersionMismatch):
             raise
         except Exception as error:
             # A token service can fail as a database can, so the worker must treat it as an outage.
@@ -98,8 +100,8 @@ class Connector:
                 return self._connect(Connection, dsn, {"autocommit": True})
         conn = self._connect(pool.connection_class, dsn, options)
         with self._setting_up(conn):
-            if pool._configure:
-                pool._configure(conn)
+            if configure := configure_callback(pool):
+                configure(conn)
             if conn.pgconn.transaction_status != TransactionStatus.IDLE:
                 raise ProgrammingError("configure left a transaction open")
             conn.set_autocommit(True)

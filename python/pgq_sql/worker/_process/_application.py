@@ -15,6 +15,7 @@ from types import MappingProxyType, ModuleType
 from typing import Any, TypeAlias
 
 from ...client import AsyncClient, Client
+from ...client._internal import database_of
 from ...errors import InvalidArgument
 from .. import _decorators
 from .._consumers import AnyConsumer, BatchConsumer, Consumer
@@ -86,8 +87,8 @@ def _parts(value: object) -> tuple[Callable[..., object], dict[str, object]]:
     if isinstance(value, Consumer | BatchConsumer):
         return type(value), {field.name: getattr(value, field.name) for field in fields(value)}
     if isinstance(value, Client | AsyncClient):
-        codec = {"dumps": value._dumps, "loads": value._loads}
-        return type(value), {"conninfo": value._conninfo, "schema": value.schema, **codec}
+        names = ("conninfo", "schema", "dumps", "loads")
+        return type(value), {name: getattr(database_of(value), name) for name in names}
     if inspect.isfunction(value) and value.__globals__ is vars(_decorators):
         cells = inspect.getclosurevars(value).nonlocals
         arguments = {"handler": cells["call"], "make_context": cells["make_context"]}

@@ -24,6 +24,7 @@ from multiprocessing.connection import Connection
 from typing import Any
 
 from ...client import AsyncClient
+from ...client._internal import database_of, for_handlers
 from .. import _django
 from .._async_jobs import AsyncBatch, AsyncRunningJob
 from .._call_timeout import CallTimeout
@@ -148,7 +149,7 @@ class Handlers:
     ) -> None:
         self._parent = parent
         self._consumers = Consumers(application.consumers)
-        self._client = client = application.client._for_handlers(CONNECTIONS, label)
+        self._client = client = for_handlers(application.client, CONNECTIONS, label)
         self._context = WorkerContext(client, CallTimeout(Watchdog()))
         self._job: Callable[..., HeldJob] = RunningJob
         self._batch: Callable[[Any], Sequence[HeldJob]] = Batch
@@ -162,7 +163,7 @@ class Handlers:
             }
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)
-        pool: Any = client._conninfo
+        pool: Any = database_of(client).conninfo
         if not isinstance(pool, str | None):
             # The application's start-up code, which may open the pool, does not run here.
             run(pool.open)

@@ -1,0 +1,241 @@
+"""Runs a client's statements: selects a connection, sends the values and reads the result."""
+
+from __future__ import annotations
+
+import copy
+import weakref
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from typing import Any, Self, TypeAlias
+
+from psycopg import AsyncConnection, AsyncCursor
+from psycopg.rows import tuple_row
+
+from ..._db import _json, _router_guard
+from ..._db._arrays import with_literals
+from ..._db._caller_transaction import AsyncJoinable, async_joined
+from ..._db._conninfo import AsyncPool, with_address, with_defaults
+from ..._db._diagnostics import escaped, may_need_escaping
+from ..._db._loaders import loaders
+from ..._db._records import Reader, as_records, is_utf8, server_encoding
+from ..._db._statements import Statements, Values
+from ...errors import Closed, InvalidState, from_database, translated
+from ...models import ShardAddress
+from .connections import OwnConnections, PoolConnections, Source
+from .connector import Connector, Guard, OwnConnection
+from .isolation import queue_transaction, read_committed
+
+Row: TypeAlias = tuple[Any, ...]
+
+SERVER_ENCODING = b"select pg_catalog.getdatabaseencoding()"
+
+MAX_CONNECTIONS = 8
+"""The connection limit of a client. Pass a pool to use more connections."""
+EAGER_CONNECTIONS = 2
+"""The connections that are opened together if a handler could block the loop that opens them."""
+
+
+class Database:
+    """The connections, statements and JSON codec with which a client reaches one schema."""
+
+    def __init__(
+        self,
+        conninfo: str | AsyncPool | None,
+        schema: str,
+        dumps: _json.Dumps | None,
+        loads: _json.Loads | None,
+    ) -> None:
+        # As the application passed them to the client.
+        self.conninfo, self.schema, self.dumps, self.loads = conninfo, schema, dumps, loads
+        self._set_codec(_json.checked(dumps) if dumps else _json.dumps, loads or _json.loads)
+        self.router_marker = _router_guard.marker(schema)
+        self.source: Source
+        if conninfo is None or isinstance(conninfo, str):
+            self.connector = Connector(with_defaults(conninfo))
+            self.source = OwnConnections(self.connector.open, MAX_CONNECTIONS)
+        else:
+            self.connector = Connector(pool=conninfo)
+            self.source = PoolConnections(conninfo, self.connector.open_configured)
+        self._closed = False
+        self._on_close: list[Callable[[], object]] = []
+
+    def _set_codec(self, encode: Callable[[object], str], decode: _json.Loads) -> None:
+        self.encode = encode
+        self.statements = Statements(self.schema, encode)
+        self._loaders, self.reader = loaders(decode), Reader(decode)
+
+    # Copies
+
+    def with_codec(self, encode: Callable[[object], str], decode: _json.Loads) -> Self:
+        """Return a copy that shares the connections, and converts JSON with these functions."""
+        clone = copy.copy(self)
+        clone._set_codec(encode, decode)
+        return clone
+
+    def for_handlers(self, limit: int, label: str | None = None) -> Self:
+        """Return a copy with up to `limit` connections for handlers. A caller's pool is shared."""
+        clone = copy.copy(self)
+        connector = replace(self.connector, label=label)
+        clone.source = (
+            self.source.for_handlers(connector.open_configured)
+            if isinstance(self.source, PoolConnections)
+            else OwnConnections(connector.open, limit, blocking=False)
+        )
+        return clone
+
+    def for_worker(self, limit: int, label: str, guard: Guard, aborted: Callable[[], bool]) -> Self:
+        """Return a copy with up to `limit` connections for a worker's own calls.
+
+        The copy never borrows from a caller's pool.
+        """
+        connector = replace(self.connector, label=label, guard=guard, aborted=aborted)
+        return self.through(connector, limit)
+
+    def through(self, connector: Connector, limit: int = MAX_CONNECTIONS) -> Self:
+        """Return a copy that opens its connections through `connector`, for queue calls only."""
+        clone, eager = copy.copy(self), connector.needs_loop
+        clone.connector = connector
+        clone.source = OwnConnections(
+            connector.open_for_worker, EAGER_CONNECTIONS if eager else limit, eager=eager
+        )
+        return clone
+
+    def at(self, conninfo: str | None, schema: str) -> Self:
+        """Return a new object with the application's codec for another installation."""
+        return type(self)(conninfo, schema, self.dumps, self.loads)
+
+    def for_shard(self, shard: ShardAddress | None) -> Self:
+        """Return a new object with this login for a shard, or for this server if that is None."""
+        if not isinstance(self.conninfo, str | None):
+            raise InvalidState(
+                "a client with a pool cannot connect to a shard",
+                hint="Create a pool for the address that queue_shard() returns.",
+            )
+        if shard is None:
+            return self.at(self.conninfo, self.schema)
+        return self.at(with_address(self.connector.dsn or "", shard.conninfo), shard.schema)
+
+    # Closing
+
+    async def close(self) -> None:
+        """Reject further calls, and close the connections and those of `close_with`."""
+        self._mark_closed()
+        await self.source.close()
+
+    def close_with(self, origin: Any, owner: object) -> None:
+        """Close this object when the database `origin` is closed or `owner` is collected.
+
+        One of the two databases may be sync and the other async. A caller's pool stays open.
+        """
+        origin._require_open()
+        self._on_close = []
+        if isinstance(self.conninfo, str | None) and isinstance(self.source, OwnConnections):
+            origin._on_close.append(weakref.finalize(owner, self._close_now, self.source))
+
+    def _close_now(self, source: OwnConnections) -> None:
+        self._mark_closed()
+        source.close_now()
+
+    def _mark_closed(self) -> None:
+        self._closed = True
+        for callback in self._on_close:
+            callback()
+
+    def _require_open(self) -> None:
+        if self._closed:
+            raise Closed("the client is closed", hint="Create a new client.")
+
+    # Connections
+
+    @asynccontextmanager
+    async def borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """Borrow a connection. Its work is committed by the time the context exits."""
+        self._require_open()
+        async with self.source.connection() as own:
+            yield own
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """Borrow a connection, and run the block in one READ COMMITTED transaction."""
+        async with self.borrow() as own, queue_transaction(own):
+            yield own
+
+    async def connect(self, dsn: str | None = None) -> OwnConnection:
+        """Open an autocommit connection, to `dsn` if given. The caller must close it."""
+        self._require_open()
+        connector = self.connector if dsn is None else replace(self.connector, dsn=dsn)
+        return await connector.open_for_worker()
+
+    # Statements
+
+    async def query(self, template: str, /, **values: object) -> list[Row]:
+        """Run a query in its own transaction. `{schema}` stands for the quoted schema name."""
+        self._require_open()
+        with translated():
+            return await self._own_rows(self.statements.fill(template), values)
+
+    async def execute(
+        self, conn: AsyncConnection[Any], function: str, **arguments: object
+    ) -> AsyncCursor[Row]:
+        """Call a function on a borrowed connection, at READ COMMITTED."""
+        return await self.run(conn, *self.statements.call(function, arguments))
+
+    async def run(
+        self, conn: AsyncConnection[Any], text: bytes, values: Values
+    ) -> AsyncCursor[Row]:
+        """Run a statement on a borrowed connection, at READ COMMITTED."""
+        async with read_committed(conn):
+            return await self._send(conn, text, values)
+
+    async def call(
+        self, conn: AsyncJoinable | None, function: str, arguments: Mapping[str, object]
+    ) -> list[Row]:
+        """Call a function in the transaction of `conn`, or else in a transaction of its own."""
+        # Validate the arguments before acquiring a connection.
+        text, values = self.statements.call(function, arguments)
+        self._require_open()
+        try:
+            if conn is None:
+                return await self._own_rows(text, values)
+            target = async_joined(conn)
+            if not isinstance(target, OwnConnection):
+                text += _router_guard.GUARD
+                values["marker"] = self.router_marker
+            if isinstance(target, AsyncConnection):
+                return await (await self._send(target, text, values)).fetchall()
+            if may_need_escaping(values):
+                ((encoding,),) = self.reader.rows(await target(*as_records(SERVER_ENCODING, {})))
+                values = escaped(values, encoding)
+            return self.reader.rows(await target(*as_records(text, values)))
+        except Exception as error:
+            if (converted := from_database(error)) is None:
+                raise
+            raise converted from error
+
+    async def _own_rows(self, text: bytes, values: Values) -> list[Row]:
+        async with self.source.connection() as own, read_committed(own):
+            if not isinstance(own, OwnConnection) or not is_utf8(own):
+                return await (await self._send(own, text, values)).fetchall()
+            if own.cached_cursor is None:
+                own.cached_cursor = self._cursor(own)
+            await own.cached_cursor.execute(text, with_literals(values), binary=True)
+            return await own.cached_cursor.fetchall()
+
+    async def _send(
+        self, conn: AsyncConnection[Any], text: bytes, values: Values
+    ) -> AsyncCursor[Row]:
+        if is_utf8(conn):
+            return await self._cursor(conn).execute(text, with_literals(values), binary=True)
+        statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
+        # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
+        codec = "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding
+        cursor = AsyncCursor(conn, row_factory=self.reader.row_maker)
+        return await cursor.execute(statement.encode(codec), arguments, binary=True)
+
+    def _cursor(self, conn: AsyncConnection[Any]) -> AsyncCursor[Row]:
+        # conn.cursor() would use the caller's cursor and row factories.
+        cursor = AsyncCursor(conn, row_factory=tuple_row)
+        for oid, loader in self._loaders:
+            cursor.adapters.register_loader(oid, loader)
+        return cursor

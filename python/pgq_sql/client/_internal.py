@@ -1,0 +1,76 @@
+"""What the other packages of pgq_sql use of a client besides its public methods.
+
+This module is not public. Its `Database` runs statements, lends connections and makes copies with
+other connections or another codec.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, TypeVar, overload
+
+from . import AsyncClient, Client
+from ._async.database import Database as AsyncDatabase
+from ._loop_connector import LoopConnector, running_loop
+from ._sync.connections import Source
+from ._sync.connector import Guard
+from ._sync.database import Database, Row
+from ._sync.isolation import queue_transaction, read_committed
+
+__all__ = [
+    "AsyncDatabase",
+    "Database",
+    "Row",
+    "Source",
+    "blocking_client",
+    "database_of",
+    "for_handlers",
+    "for_worker",
+    "queue_transaction",
+    "read_committed",
+    "with_database",
+]
+
+C = TypeVar("C", bound=Client | AsyncClient)
+
+
+@overload
+def database_of(client: Client) -> Database: ...
+@overload
+def database_of(client: AsyncClient) -> AsyncDatabase: ...
+def database_of(client: Client | AsyncClient) -> Database | AsyncDatabase:
+    """Return the object that runs the client's statements."""
+    return client._database
+
+
+def with_database(client: C, database: Database | AsyncDatabase) -> C:
+    """Return a copy of the client that calls through a copy of its database."""
+    origin: Any = client
+    clone: C = origin._with(database)
+    return clone
+
+
+def for_handlers(client: C, limit: int, label: str | None = None) -> C:
+    """Return a copy of the client with up to `limit` connections for job transactions."""
+    return with_database(client, client._database.for_handlers(limit, label))
+
+
+def for_worker(
+    client: Client, limit: int, label: str, guard: Guard, aborted: Callable[[], bool]
+) -> Client:
+    """Return a copy of the client with up to `limit` connections for a worker's own calls."""
+    return client._with(client._database.for_worker(limit, label, guard, aborted))
+
+
+def blocking_client(client: AsyncClient) -> Client:
+    """Return a sync client with the same settings and its own connections.
+
+    The callbacks of a pool run in the event loop that calls this function.
+    """
+    origin = client._database
+    dsn, pool = origin.connector.dsn, origin.connector.pool
+    blocking = Client(dsn or "", schema=client.schema, dumps=origin.dumps, loads=origin.loads)
+    if pool is None:
+        return blocking
+    connector = LoopConnector(async_pool=pool, loop=running_loop())
+    return blocking._with(blocking._database.through(connector))
