@@ -7,14 +7,15 @@ import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
 import psycopg
 
 from pgq_sql import Client, Job, Report, RunningJob, Worker
-from pgq_sql.worker import _prefetch
 from pgq_sql.worker._handler_calls import HandlerCalls
+from pgq_sql.worker._worker import _Worker
 from support.servers import Connection, wait_until
 
 WAIT_TIMEOUT = 20.0
@@ -68,10 +69,15 @@ class Gate(Record):
             pass
 
 
+def set_timings(monkeypatch, **seconds):
+    """Change the `Timings` of the workers that the test creates from now on."""
+    monkeypatch.setattr(_Worker, "_timings", replace(_Worker._timings, **seconds))
+
+
 def force_prefetch(monkeypatch, held):
     """Make workers hold `held` units, as they would after a run of fast jobs."""
     monkeypatch.setattr(HandlerCalls, "wanted", property(lambda self: held - self.active))
-    monkeypatch.setattr(_prefetch, "MAX_WAIT", NEVER)
+    set_timings(monkeypatch, max_prefetch_wait=NEVER)
 
 
 def states(conn: Connection) -> list[tuple[object, ...]]:

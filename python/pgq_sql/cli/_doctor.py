@@ -15,11 +15,13 @@ from ..client import Client
 from ..client._internal import database_of
 from ..errors import VersionMismatch
 from ..models import Finding
-from ..worker._listener import PROBE_CHANNEL, PROBE_TIMEOUT
+from ..worker._listener import PROBE_CHANNEL
+from ..worker._timings import TIMINGS
 from ._base import FAILED, AsJson, Dsn, Schema, is_unreachable, open_client
 from ._output import print_json
 from ._tables import print_table
 
+PROBE_TIMEOUT = TIMINGS.probe_timeout
 MAX_CLOCK_SKEW = 2.0
 """The largest clock difference that is not reported, in seconds."""
 CLOCK_SAMPLES = 3

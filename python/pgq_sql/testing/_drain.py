@@ -222,7 +222,8 @@ class _InlineWorker:
         self._client = worker._client
         self.consumers: Mapping[str, AnyConsumer] = worker._consumers
         self._watchdog = Watchdog()
-        call_timeout = CallTimeout(self._watchdog)
+        timings = worker._options.timings
+        call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
         make_job = partial(job_type, _context=WorkerContext(transactions, call_timeout))
         self._round_trip = RoundTrip(self._client, worker.worker, make_job, call_timeout)
         try:
@@ -232,7 +233,7 @@ class _InlineWorker:
             raise
         # A handler may stop at a breakpoint for longer than its lease.
         self._leases = Leases(
-            self._client, Outage(log, self._watchdog), self, self._watchdog, call_timeout
+            self._client, Outage(log, self._watchdog), self, self._watchdog, call_timeout, timings
         )
         self._settler = Settler(self._round_trip, self._leases, log)
 

@@ -13,9 +13,6 @@ from ._consumers import AnyConsumer, BatchConsumer
 from ._runner import RunnerEvents, Unit
 from ._settlements import from_exception, from_result, released
 
-CANCEL_TIMEOUT = 5.0
-"""Seconds that a stopping worker waits for cancelled handlers."""
-
 
 class AsyncRunner:
     """A `Runner` with one task per handler call.
@@ -62,11 +59,11 @@ class AsyncRunner:
         if asyncio.current_task(self._loop) in self._running.values():
             raise asyncio.CancelledError
 
-    async def wait_closed(self) -> None:
-        """Wait up to `CANCEL_TIMEOUT` for the remaining tasks."""
+    async def wait_closed(self, timeout: float) -> None:
+        """Wait up to `timeout` seconds for the remaining tasks."""
         self._wanted = 0
         if tasks := {*self._tasks, *self._running.values()}:
-            await asyncio.wait(tasks, timeout=CANCEL_TIMEOUT)
+            await asyncio.wait(tasks, timeout=timeout)
 
     def _call_in_loop(self, function: Callable[..., None], *arguments: object) -> None:
         # RuntimeError means that the loop is closed, so there is nothing left to do.

@@ -15,9 +15,6 @@ from .._db._conninfo import AnyConnection
 from .._db._socket_abort import AbortableConnection
 from ._watchdog import Watchdog
 
-CALL_TIMEOUT = 15.0
-"""Seconds to wait for a response. The worker's statements normally take milliseconds."""
-
 
 class NoResponse(psycopg.OperationalError):
     """The worker aborted a connection while waiting for the database to respond."""
@@ -53,7 +50,7 @@ class CallTimeout:
     its server, nor a statement that is waiting for a lock.
     """
 
-    def __init__(self, watchdog: Watchdog, seconds: float = CALL_TIMEOUT) -> None:
+    def __init__(self, watchdog: Watchdog, seconds: float) -> None:
         self._watchdog = watchdog
         self._seconds = seconds
         self._calls: set[Call] = set()

@@ -21,8 +21,6 @@ from ._settlements import Settlement
 
 MAX_REJECTIONS = 3
 """The number of times a settlement may fail before its lease is left to expire."""
-ISOLATED_TIMEOUT = 2.0
-"""Seconds to wait for each settlement when a blocked batch is resent one by one."""
 
 # A read-only server may be a standby that is about to be promoted.
 UNAVAILABLE = (*UNREACHABLE, psycopg.errors.ReadOnlySqlTransaction)
@@ -56,12 +54,18 @@ class DbRetry:
     """Sends the dispatcher's calls, backs off during outages and isolates calls that fail."""
 
     def __init__(
-        self, round_trip: RoundTrip, leases: Leases, outage: Outage, owner: ClaimOwner
+        self,
+        round_trip: RoundTrip,
+        leases: Leases,
+        outage: Outage,
+        owner: ClaimOwner,
+        isolated_timeout: float,
     ) -> None:
         self._round_trip = round_trip
         self._leases = leases
         self._outage = outage
         self._owner = owner
+        self._isolated_timeout = isolated_timeout
         self.resume_at = 0.0
         """The monotonic time at which the current backoff ends."""
 
@@ -120,7 +124,7 @@ class DbRetry:
             return
         if isinstance(error, NoResponse) and self._is_responsive():
             error = TimeoutError("the server is up but the call timed out, probably on a lock")
-            unavailable, timeout = False, ISOLATED_TIMEOUT
+            unavailable, timeout = False, self._isolated_timeout
         if unavailable:
             self._back_off(error)
             self._owner.resend_later(settlements)

@@ -58,31 +58,33 @@ class Dispatcher:
     ) -> None:
         self._counts = counts
         self._options = options
+        timings = options.timings
         self._bell = Bell()
         self._prepared = self._stopping = self.aborting = self._draining = False
         self._make_batch = make_batch
-        self._pollers = Queues(consumers, options.poll_interval.total_seconds())
+        self._pollers = Queues(consumers, options)
         self._watchdog = watchdog
-        self._outage = outage = Outage(log, watchdog)
+        self._outage = outage = Outage(log, watchdog, timings)
         self._round_trip = RoundTrip(client, worker, make_job, call_timeout)
         self._calls = HandlerCalls(
             options, self._pollers, start_runner, self._check_result, counts, watchdog, self._bell
         )
         self._lock = self._calls.lock
-        self._leases = Leases(client, outage, self._calls, watchdog, call_timeout)
+        self._leases = Leases(client, outage, self._calls, watchdog, call_timeout, timings)
         self._settler = Settler(self._round_trip, self._leases)
-        self._db = DbRetry(self._round_trip, self._leases, outage, self)
+        self._db = DbRetry(self._round_trip, self._leases, outage, self, timings.isolated_timeout)
         self._reporter = Reporter(
             client,
             self._calls,
             outage,
             call_timeout,
+            timings,
             worker=worker,
             queues=consumers,
             concurrency=options.slots,
         )
         self._listener = connect_listener and Listener(
-            client, connect_listener, outage, self._wake, call_timeout
+            client, connect_listener, outage, self._wake, call_timeout, timings
         )
 
     # Called from other threads

@@ -21,9 +21,6 @@ from ._settlements import Settlement, from_timeout, left_to_expire, released
 from ._wakeup import Bell
 from ._watchdog import Watchdog
 
-CANCEL_GRACE = 1.0
-"""Seconds that a handler keeps its slot after its timeout, so that it can clean up."""
-
 _lost = attrgetter("lost")
 
 
@@ -46,6 +43,7 @@ class HandlerCalls:
         bell: Bell,
     ) -> None:
         self._max_abandoned = options.max_abandoned
+        self._timings = options.timings
         self._pollers = pollers
         self._check_result = check_result
         self._counts = counts
@@ -85,7 +83,7 @@ class HandlerCalls:
             self.unsettled.update({id(unit): unit for unit in units})
             poller.running += len(units)
             self.active += len(units)
-        self.prefetch.add(units, unit_bytes)
+        self.prefetch.add(units, unit_bytes, self._timings.max_prefetch_wait)
         self.runner.wake(len(units))
 
     def _protect_last_attempts(self, units: list[Unit]) -> list[Unit]:
@@ -214,7 +212,7 @@ class HandlerCalls:
             for key, unit in list(self.unsettled.items()):
                 started = key in self._started_at and any(job.key in keys for job in unit)
                 if started and all(job.lost or job.key in keys for job in unit):
-                    self._set_deadline(unit, CANCEL_GRACE)
+                    self._set_deadline(unit, self._timings.cancel_grace)
                     self._interrupt(unit, left_to_expire(unit, "max_run_time exceeded"))
 
     # Timeouts
@@ -229,7 +227,7 @@ class HandlerCalls:
         with self.lock:
             for deadline, unit in list(self._deadlines.values()):
                 if deadline <= now:
-                    self._set_deadline(unit, CANCEL_GRACE)
+                    self._set_deadline(unit, self._timings.cancel_grace)
                     if id(unit) in self.unsettled:
                         self._time_out(unit)
                     else:

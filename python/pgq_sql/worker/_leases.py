@@ -17,14 +17,13 @@ from ._call_timeout import CallTimeout, NoResponse
 from ._jobs import HeldJob, ids_and_tokens
 from ._log import log
 from ._reconnect import Outage
+from ._timings import Timings
 from ._watchdog import Watchdog
 
 RENEW_AFTER = 1 / 3
 """The fraction of a lease after which it is renewed. It leaves time for two failed attempts."""
 BISECT_TIMEOUT = 1 / 30
 """The fraction of a lease to wait for each call while bisecting a blocked renewal."""
-MIN_STALL = 0.5
-"""The shortest stall, in seconds, that is logged. A busy machine causes shorter ones."""
 
 
 @dataclass(slots=True)
@@ -84,12 +83,14 @@ class Leases:
         events: LeaseEvents,
         watchdog: Watchdog,
         call_timeout: CallTimeout,
+        timings: Timings,
     ) -> None:
         self._client = client
         self._outage = outage
         self._events = events
         self._watchdog = watchdog
         self._call_timeout = call_timeout
+        self._timings = timings
         self._leases: dict[int, Lease] = {}  # by id(job)
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
@@ -241,7 +242,7 @@ class Leases:
     def _schedule_check(self, length: float) -> None:
         """Check often enough to detect any stall that lets a lease of this length expire."""
         self._check_at = min(self._check_at, time.monotonic() + length * RENEW_AFTER / 2)
-        self._stall_tolerance = min(self._stall_tolerance, max(length / 2, MIN_STALL))
+        self._stall_tolerance = min(self._stall_tolerance, max(length / 2, self._timings.min_stall))
 
     def _apply_extensions(
         self, jobs: Sequence[HeldJob], extensions: Sequence[Extension], sent_at: float

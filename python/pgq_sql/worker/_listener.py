@@ -23,13 +23,8 @@ from ..errors import InvalidState, QueueNotFound
 from ._call_timeout import CallTimeout
 from ._log import log
 from ._reconnect import UNREACHABLE, Outage, one_line
+from ._timings import Timings
 
-PING_INTERVAL = 30.0
-"""Seconds of inactivity after which the listener checks its connection."""
-RETRY_INTERVAL = 60.0
-"""Seconds to wait after LISTEN was rejected or the probe failed."""
-PROBE_TIMEOUT = 5.0
-"""Seconds to wait for the probe notification."""
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
 
@@ -47,12 +42,14 @@ class Listener:
         outage: Outage,
         wake: Callable[[Collection[str]], None],
         call_timeout: CallTimeout,
+        timings: Timings,
     ) -> None:
         self._client = client
         self._connect = connect
         self._outage = outage
         self._wake = wake
         self._call_timeout = call_timeout
+        self._timings = timings
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
@@ -103,7 +100,7 @@ class Listener:
                 if not self._failure_logged:
                     self._failure_logged = True
                     log.warning("cannot listen, falling back to polling: %s", one_line(error))
-                self._sleep(RETRY_INTERVAL)
+                self._sleep(self._timings.listen_retry)
 
     def _sleep(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds
@@ -142,7 +139,7 @@ class _Session:
             while not listener._closed:
                 self._update_idle_locks(listener._wanted)
                 self._deliver_notifications()
-                if not selector.select(PING_INTERVAL):
+                if not selector.select(listener._timings.ping_interval):
                     self._ping()
                 listener._clear_wakeups()
 
@@ -166,7 +163,7 @@ class _Session:
             self._conn.execute(sql.SQL("listen {}").format(channel))
         with database_of(listener._client).borrow() as other, listener._call_timeout.guard(other):
             other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
-        deadline = time.monotonic() + PROBE_TIMEOUT
+        deadline = time.monotonic() + listener._timings.probe_timeout
         while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:
             if (left := deadline - time.monotonic()) <= 0:
                 break

@@ -8,11 +8,12 @@ from datetime import timedelta
 from .._db._conninfo import with_defaults
 from ..errors import InvalidArgument
 from ._schedules import Schedule
+from ._timings import Timings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """The keyword arguments of `Worker` and `AsyncWorker`, which describe them."""
+    """The keyword arguments of `Worker` and `AsyncWorker`, which describe them, and the timings."""
 
     concurrency: int
     prefetch: int
@@ -22,9 +23,10 @@ class Options:
     listen: bool
     listener_dsn: str | None
     schedules: tuple[Schedule, ...]
-    processes: int | None = None
-    max_jobs_per_process: int | None = None
-    find_shard: bool = False
+    processes: int | None
+    max_jobs_per_process: int | None
+    find_shard: bool
+    timings: Timings
 
     @property
     def slots(self) -> int:

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 from ._consumers import AnyConsumer
 from ._reconnect import jittered
+from ._timings import TIMINGS
 
-FIRST_PAUSE = 0.01
 MIN_PAUSE = 0.001
 MAX_CLAIM_SIZE = 1000
 """The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
@@ -28,6 +28,7 @@ class QueuePoller:
     name: str
     poll_interval: float
     consumer: AnyConsumer
+    first_pause: float = TIMINGS.first_poll_pause
     running: int = 0
     """The number of handler calls that are running or waiting to start."""
     next_poll: float = 0.0
@@ -103,15 +104,15 @@ class QueuePoller:
             self._muted_until = -math.inf
             self._successful_polls += 1
             # A partial result means that no other job could be claimed just now.
-            self.next_poll = now if more else now + FIRST_PAUSE
+            self.next_poll = now if more else now + self.first_pause
             return
-        pause = min(FIRST_PAUSE * 2 ** min(self._empty_polls, 30), self.poll_interval)
+        pause = min(self.first_pause * 2 ** min(self._empty_polls, 30), self.poll_interval)
         self._empty_polls += 1
         self._successful_polls = 0
         self.next_poll, self.early_poll = now + jittered(pause), now + pause / 3
         if self._poll_was_notified:
             # Another worker got the job first, or the channel is being flooded.
-            mute_for = min(FIRST_PAUSE * 2**self._false_wakeups, MAX_MUTE, self.poll_interval)
+            mute_for = min(self.first_pause * 2**self._false_wakeups, MAX_MUTE, self.poll_interval)
             self._muted_until = now + mute_for
             self._false_wakeups = min(self._false_wakeups + 1, 30)
         if due_in is not None and due_in > 0:

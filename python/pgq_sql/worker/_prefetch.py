@@ -16,8 +16,6 @@ PREFETCH_BYTES = 4_000_000
 """Bytes of payloads and headers to claim ahead of the handlers."""
 MAX_UNSIZED_PREFETCH = 100
 """Handler calls to claim ahead in one poll if the server cannot limit a claim's size."""
-MAX_WAIT = 0.5
-"""Seconds after which a job that has not started is released."""
 SMOOTHING_SECONDS = 0.2
 """The time constant of the moving averages."""
 
@@ -36,9 +34,9 @@ class Prefetch:
         # with each start. A worker whose event loop is blocked therefore stops claiming.
         self._window = math.inf
 
-    def add(self, units: Iterable[Unit], unit_bytes: float) -> None:
-        """Append units whose average size is `unit_bytes`."""
-        deadline = time.monotonic() + MAX_WAIT
+    def add(self, units: Iterable[Unit], unit_bytes: float, max_wait: float) -> None:
+        """Append units of `unit_bytes` on average, which may wait for `max_wait` seconds."""
+        deadline = time.monotonic() + max_wait
         self._waiting.extend([(deadline, unit) for unit in units])
         self._unit_bytes = max(self._unit_bytes, unit_bytes)
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from itertools import islice
 
 from ._consumers import AnyConsumer, is_pattern
+from ._options import Options
 from ._polling import QueuePoller, allocate
 from ._requests import ClaimRequest
 
@@ -20,15 +21,18 @@ class Queues(dict[str, QueuePoller]):
     The dispatcher changes it under the lock of `HandlerCalls`.
     """
 
-    def __init__(self, consumers: Mapping[str, AnyConsumer], poll_interval: float) -> None:
+    def __init__(self, consumers: Mapping[str, AnyConsumer], options: Options) -> None:
         self._consumers = consumers
-        self._poll_interval = poll_interval
+        self._poll_interval = options.poll_interval.total_seconds()
+        self._first_pause = options.timings.first_poll_pause
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
 
     def _add(self, name: str) -> None:
-        self[name] = QueuePoller(name, self._poll_interval, self._consumers[name])
+        self[name] = QueuePoller(
+            name, self._poll_interval, self._consumers[name], self._first_pause
+        )
 
     def watched(self) -> frozenset[str]:
         """Return the queues that the listener should watch."""

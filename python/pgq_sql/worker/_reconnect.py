@@ -10,13 +10,11 @@ import time
 import psycopg
 
 from ..errors import PgqError
+from ._timings import TIMINGS, Timings
 from ._watchdog import Watchdog
 
 UNREACHABLE = (psycopg.OperationalError, psycopg.InterfaceError)
 """Connection errors, after which the same call may succeed later."""
-
-FIRST_PAUSE = 0.1
-MAX_PAUSE = 5.0
 
 CAUSE_WINDOW = 300.0
 MAX_CAUSES = 8
@@ -41,9 +39,12 @@ class Outage:
     Failures are ignored while the watchdog is aborting, because the worker causes them itself.
     """
 
-    def __init__(self, log: logging.Logger, watchdog: Watchdog | None = None) -> None:
+    def __init__(
+        self, log: logging.Logger, watchdog: Watchdog | None = None, timings: Timings = TIMINGS
+    ) -> None:
         self._log = log
         self._watchdog = watchdog
+        self._timings = timings
         self._lock = threading.Lock()
         self._failures: dict[str, int] = {}
         self._since = 0.0
@@ -58,7 +59,7 @@ class Outage:
     def failed(self, component: str, error: BaseException) -> float:
         """Record a failure and return the number of seconds to wait before retrying."""
         if self._watchdog is not None and self._watchdog.aborting:
-            return FIRST_PAUSE
+            return self._timings.first_backoff
         now, cause = time.monotonic(), one_line(error)
         with self._lock:
             recent = {old: at for old, at in self._logged_at.items() if now - at < CAUSE_WINDOW}
@@ -72,7 +73,8 @@ class Outage:
                 self._log.debug("%s: %s", component, cause)
             self._cause = cause
             failures = self._failures[component] = self._failures.get(component, 0) + 1
-        return jittered(min(MAX_PAUSE, FIRST_PAUSE * 2 ** (min(failures, 10) - 1)))
+        pause = self._timings.first_backoff * 2 ** (min(failures, 10) - 1)
+        return jittered(min(pause, self._timings.max_backoff))
 
     def recovered(self, component: str) -> None:
         """Record a successful call. The outage ends when every component has recovered."""

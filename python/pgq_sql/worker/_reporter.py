@@ -19,12 +19,7 @@ from ._call_timeout import CallTimeout
 from ._handler_calls import HandlerCalls
 from ._log import log
 from ._reconnect import Outage, one_line
-
-FIRST_REPORT = 1.0
-"""Seconds until the first report, which would otherwise compete with the first claim."""
-REPORT_INTERVAL = 10.0
-FINAL_TIMEOUT = 0.5
-"""Seconds that a stopping worker waits for its final report."""
+from ._timings import Timings
 
 # Calling the function to find out would write an error to the server's log each time.
 CAN_REPORT = b"""
@@ -43,6 +38,7 @@ class Reporter:
         calls: HandlerCalls,
         outage: Outage,
         call_timeout: CallTimeout,
+        timings: Timings,
         *,
         worker: str,
         queues: Iterable[str],
@@ -53,6 +49,7 @@ class Reporter:
         self._calls = calls
         self._outage = outage
         self._call_timeout = call_timeout
+        self._timings = timings
         self._worker = worker
         self._queues = list(queues)
         self._concurrency = concurrency
@@ -72,14 +69,14 @@ class Reporter:
         self._final = final and not self._outage.cause
         self._closed.set()
         if self._final and self._thread.is_alive():
-            self._thread.join(FINAL_TIMEOUT)
+            self._thread.join(self._timings.final_report_timeout)
 
     def _run(self) -> None:
-        pause = FIRST_REPORT
+        pause = self._timings.first_report
         while not self._closed.wait(pause):
             if not self._outage.cause:
                 self._report(stopped=False)
-            pause = REPORT_INTERVAL
+            pause = self._timings.report_interval
         if self._final:
             self._report(stopped=True)
 
@@ -118,6 +115,6 @@ class Reporter:
             counts=self._unconfirmed,
             problem=f"handlers that timed out and still occupy a slot: {stuck}" if stuck else None,
             stopped=stopped,
-            every=timedelta(seconds=max(REPORT_INTERVAL, 1)),
+            every=timedelta(seconds=max(self._timings.report_interval, 1)),
         )
         self._unconfirmed = None

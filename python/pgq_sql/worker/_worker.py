@@ -36,6 +36,7 @@ from ._shard import find_placement
 from ._signals import handle_signals
 from ._status import Health, Report
 from ._thread_runner import ThreadRunner
+from ._timings import TIMINGS
 from ._transaction import WorkerContext
 from ._wakeup import SIGNAL_CHECK_INTERVAL
 from ._watchdog import Watchdog
@@ -50,6 +51,8 @@ CONNECTIONS = 3
 
 class _Worker(HasApplication):
     """The options and life cycle shared by `Worker` and `AsyncWorker`."""
+
+    _timings = TIMINGS
 
     def __init__(
         self,
@@ -136,7 +139,7 @@ class _Worker(HasApplication):
                 runner = ProcessRunner(self.worker, options, application, self._fail)
                 start_runner = runner.start
             watchdog = Watchdog()
-            call_timeout = CallTimeout(watchdog)
+            call_timeout = CallTimeout(watchdog, options.timings.call_timeout)
             blocking = client if isinstance(client, Client) else blocking_client(client)
             # Use a separate pool, because handlers may hold all of the client's connections.
             self._own_client = for_worker(
@@ -255,6 +258,7 @@ class Worker(_Worker):
                 processes=processes,
                 max_jobs_per_process=max_jobs_per_process,
                 find_shard=find_shard,
+                timings=self._timings,
             ),
         )
         reject_coroutines(self._consumers)
@@ -336,6 +340,7 @@ class AsyncWorker(_Worker):
                 processes=processes,
                 max_jobs_per_process=max_jobs_per_process,
                 find_shard=find_shard,
+                timings=self._timings,
             ),
         )
         self._application = Application(client, self._consumers)
@@ -372,7 +377,7 @@ class AsyncWorker(_Worker):
                 await self._wait_for_dispatcher(running)
             finally:
                 self._finish()
-                await tasks.wait_closed()
+                await tasks.wait_closed(options.timings.cancel_timeout)
                 await database_of(transactions).source.close()
         return self._result()
 

@@ -13,11 +13,10 @@ import psycopg_pool
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Report, Worker
-from pgq_sql.worker import _listener
 from support.fixtures import dbname_of
 from support.pgbouncer import NEED_SESSION_STATE, PROGRAM, Pgbouncer
 from support.servers import ROOT, wait_until
-from support.workers import WAIT_TIMEOUT, Record, listening, messages, running
+from support.workers import WAIT_TIMEOUT, Record, listening, messages, running, set_timings
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 
@@ -50,7 +49,7 @@ def queue(conn):
 
 @pytest.fixture
 def short_probe(monkeypatch):
-    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.2)
+    set_timings(monkeypatch, probe_timeout=0.2)
 
 
 @pytest.mark.slow
@@ -122,7 +121,7 @@ class TestWorkerPolls:
         monkeypatch,
         caplog,
     ):
-        monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
+        set_timings(monkeypatch, listen_retry=0.05)
         attempts = []
         effects = []
 

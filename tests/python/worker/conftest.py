@@ -4,9 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql.worker import _polling
-from pgq_sql.worker._call_timeout import CallTimeout
-from support.workers import NEVER
+from support.workers import NEVER, set_timings
 
 
 @pytest.fixture(autouse=True)
@@ -29,10 +27,10 @@ def client(client, conn, request):
 @pytest.fixture
 def no_polling(monkeypatch):
     """After an empty poll, only a notification triggers the next one."""
-    monkeypatch.setattr(_polling, "FIRST_PAUSE", NEVER)
+    set_timings(monkeypatch, first_poll_pause=NEVER)
 
 
 @pytest.fixture
 def set_call_timeout(monkeypatch):
     """Sets the seconds that workers wait for a response from the database."""
-    return lambda seconds: monkeypatch.setattr(CallTimeout.__init__, "__defaults__", (seconds,))
+    return lambda seconds: set_timings(monkeypatch, call_timeout=seconds)

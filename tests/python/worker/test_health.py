@@ -11,12 +11,21 @@ import pytest
 from django.db.utils import ConnectionHandler
 
 from pgq_sql import Consumer, Health, Report, Worker
-from pgq_sql.worker import _django, _handler_calls, _leases, _prefetch
+from pgq_sql.worker import _django
 from pgq_sql.worker._round_trip import RoundTrip
 from support.consumers import run_async
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until
-from support.workers import NEVER, WAIT_TIMEOUT, Gate, Record, messages, running, unreachable
+from support.workers import (
+    NEVER,
+    WAIT_TIMEOUT,
+    Gate,
+    Record,
+    messages,
+    running,
+    set_timings,
+    unreachable,
+)
 
 QUEUE_OPTIONS = {"max_attempts": 1}
 TIMEOUT = timedelta(seconds=0.2)
@@ -24,7 +33,7 @@ TIMEOUT = timedelta(seconds=0.2)
 
 @pytest.fixture(autouse=True)
 def short_grace(monkeypatch):
-    monkeypatch.setattr(_handler_calls, "CANCEL_GRACE", 0.05)
+    set_timings(monkeypatch, cancel_grace=0.05)
 
 
 class Hang(Work):
@@ -74,7 +83,7 @@ def test_loop_blocked_past_timeout_is_unhealthy(client, database):
 def test_timeout_covers_only_the_handler(client, database, monkeypatch, django):
     """The second coroutine blocks the loop until it times out. Its neighbours are acked."""
     monkeypatch.setattr(_django, "_connections", lambda: ConnectionHandler({}) if django else None)
-    monkeypatch.setattr(_prefetch, "MAX_WAIT", NEVER)
+    set_timings(monkeypatch, max_prefetch_wait=NEVER)
 
     async def handle(job):
         if job.payload == 2:
@@ -86,7 +95,7 @@ def test_timeout_covers_only_the_handler(client, database, monkeypatch, django):
 
 
 def test_logs_a_handler_that_holds_the_gil(client, caplog, monkeypatch):
-    monkeypatch.setattr(_leases, "MIN_STALL", 0)
+    set_timings(monkeypatch, min_stall=0)
     client.enqueue("q", visibility_timeout=timedelta(seconds=0.6))
     Worker(client, {"q": lambda _: ctypes.PyDLL(None).usleep(700_000)}).run(until_idle=True)
     assert any("--processes" in line for line in messages(caplog.records, logging.WARNING))

@@ -17,7 +17,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._dispatcher import Dispatcher
 from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import wait_until
-from support.workers import listening, messages, running
+from support.workers import listening, messages, running, set_timings
 
 pytestmark = pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="requires /dev/fd")
 
@@ -247,7 +247,7 @@ class TestCoroutines:
 
     def test_hanging_handler(self, queue, monkeypatch):
         """The handler ignores cancellation and outlives the worker."""
-        monkeypatch.setattr("pgq_sql.worker._async_runner.CANCEL_TIMEOUT", 0.1)
+        set_timings(monkeypatch, cancel_timeout=0.1)
         started = []
 
         async def main():

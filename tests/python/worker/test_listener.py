@@ -9,11 +9,10 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, Worker
-from pgq_sql.worker import _listener
 from support.fixtures import CHOICE
 from support.private_server import PrivateServer, bindir_for
 from support.servers import install, wait_until
-from support.workers import NEVER, WAIT_TIMEOUT, Record, listening, messages, running
+from support.workers import NEVER, WAIT_TIMEOUT, Record, listening, messages, running, set_timings
 
 
 @pytest.fixture
@@ -27,8 +26,7 @@ def elsewhere(server, template):
 
 
 def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, caplog):
-    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.1)
-    monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
+    set_timings(monkeypatch, probe_timeout=0.1, listen_retry=0.05)
     lock_counts = []
     record = Record()
     worker = Worker(
@@ -56,8 +54,7 @@ def test_failed_probe_falls_back_to_polling(client, elsewhere, monkeypatch, capl
 
 
 def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypatch, caplog):
-    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", 0.1)
-    monkeypatch.setattr(_listener, "RETRY_INTERVAL", 0.05)
+    set_timings(monkeypatch, probe_timeout=0.1, listen_retry=0.05)
     record = Record()
     worker = Worker(
         client, {"q": record}, poll_interval=timedelta(seconds=NEVER), listener_dsn=elsewhere
@@ -66,14 +63,15 @@ def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypa
         wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
         worker._options = replace(worker._options, listener_dsn=database)
         # Give the next probe enough time on a loaded machine.
-        monkeypatch.setattr(_listener, "PROBE_TIMEOUT", WAIT_TIMEOUT)
+        listener = worker._dispatcher._listener
+        listener._timings = replace(listener._timings, probe_timeout=WAIT_TIMEOUT)
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         client.enqueue("q")
         record.wait(1)
 
 
 def test_stops_during_probe(client, elsewhere, monkeypatch):
-    monkeypatch.setattr(_listener, "PROBE_TIMEOUT", NEVER)
+    set_timings(monkeypatch, probe_timeout=NEVER)
     probing = "select from pg_stat_activity where query like 'listen %trial%' and state = 'idle'"
     worker = Worker(client, {"q": Record()}, listener_dsn=elsewhere)
     with psycopg.connect(elsewhere, autocommit=True) as conn, running(worker):

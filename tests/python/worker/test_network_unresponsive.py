@@ -12,7 +12,6 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql._db import _socket_abort
-from pgq_sql.worker import _listener
 from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._watchdog import Watchdog
 from support.proxied_worker import (
@@ -27,7 +26,7 @@ from support.proxied_worker import (
     running_worker,
 )
 from support.servers import wait_until
-from support.workers import NEVER, SECOND, listening, messages
+from support.workers import NEVER, SECOND, listening, messages, set_timings
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
 TCP_TIMEOUTS = {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1}
@@ -174,7 +173,7 @@ class TestListener:
 
     @async_in_lab
     def test_polling_continues(self, client, conn, proxy, kind, monkeypatch):
-        monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
+        set_timings(monkeypatch, ping_interval=0.1)
         work = Work()
         with (
             running_worker(
@@ -189,7 +188,7 @@ class TestListener:
 
     @async_in_lab
     def test_reconnects(self, conn, proxy, kind, monkeypatch):
-        monkeypatch.setattr(_listener, "PING_INTERVAL", 0.1)
+        set_timings(monkeypatch, ping_interval=0.1)
         work = Work()
         with (
             running_worker(
@@ -287,7 +286,7 @@ class TestStop:
         """Threads that outlive the worker may still start database calls."""
         watchdog = Watchdog()
         watchdog.close(WAIT_TIMEOUT)
-        with pytest.raises(NoResponse), CallTimeout(watchdog).guard(conn):
+        with pytest.raises(NoResponse), CallTimeout(watchdog, NEVER).guard(conn):
             conn.execute("select pg_sleep(1)")
 
     @async_in_lab

@@ -11,19 +11,18 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.client._internal import Database
-from pgq_sql.worker import _reporter
 from support.cli import pgq, pgq_json
 from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Gate, running
+from support.workers import WAIT_TIMEOUT, Gate, running, set_timings
 
 QUEUE_OPTIONS = {"max_attempts": 2}
 
 
 @pytest.fixture(autouse=True)
 def frequent_reports(monkeypatch):
-    monkeypatch.setattr(_reporter, "FIRST_REPORT", 0)
-    monkeypatch.setattr(_reporter, "REPORT_INTERVAL", 0.02)
-    monkeypatch.setattr(_reporter, "FINAL_TIMEOUT", WAIT_TIMEOUT)
+    set_timings(
+        monkeypatch, first_report=0, report_interval=0.02, final_report_timeout=WAIT_TIMEOUT
+    )
 
 
 def total(client):
@@ -96,7 +95,7 @@ def test_failed_report_is_counted_once(client, monkeypatch, committed):
 
 
 def test_blocked_report_blocks_neither_claims_nor_exit(client, conn, monkeypatch, set_call_timeout):
-    monkeypatch.setattr(_reporter, "FINAL_TIMEOUT", 0.01)
+    set_timings(monkeypatch, final_report_timeout=0.01)
     set_call_timeout(10 * WAIT_TIMEOUT)
     waiting = "select 1 from pg_locks where relation = 'pgq_sql.worker_report'::regclass"
     worker = Worker(client, {"q": divide})

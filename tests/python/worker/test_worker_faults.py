@@ -12,7 +12,8 @@ from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connector import Connector
 from pgq_sql.worker._call_timeout import CallTimeout
 from pgq_sql.worker._log import log
-from pgq_sql.worker._reconnect import MAX_PAUSE, Outage
+from pgq_sql.worker._reconnect import Outage
+from pgq_sql.worker._timings import TIMINGS
 from pgq_sql.worker._watchdog import Watchdog
 from support.servers import wait_until
 from support.workers import (
@@ -232,7 +233,7 @@ def test_outage_is_logged_once(caplog):
     pauses = [outage.failed("worker", error) for _ in range(20)]
     outage.failed("leases", error)
     assert pauses[0] < 0.2
-    assert max(pauses) <= MAX_PAUSE * 1.25
+    assert max(pauses) <= TIMINGS.max_backoff * 1.25
     outage.recovered("worker")
     outage.recovered("worker")
     assert messages(caplog.records, logging.INFO) == []

@@ -34,6 +34,7 @@ from .._jobs import Batch, HeldJob, Lost, RunningJob
 from .._settlements import from_unreadable
 from .._signals import STOP_SIGNALS, handle_signals
 from .._thread_runner import call_handler
+from .._timings import TIMINGS
 from .._transaction import TransactionState, WorkerContext
 from .._watchdog import Watchdog
 from ._application import Application
@@ -150,7 +151,7 @@ class Handlers:
         self._parent = parent
         self._consumers = Consumers(application.consumers)
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
-        self._context = WorkerContext(client, CallTimeout(Watchdog()))
+        self._context = WorkerContext(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
         self._job: Callable[..., HeldJob] = RunningJob
         self._batch: Callable[[Any], Sequence[HeldJob]] = Batch
         run: Callable[..., object] = operator.call

@@ -32,8 +32,6 @@ EXIT_TIMEOUT = 5.0
 """Seconds that a child gets for its exit handlers."""
 MAX_FAILED_STARTS = 3
 """The number of consecutive children that may die during start-up before the worker stops."""
-RESTART_PAUSE = 1.0
-"""The minimum seconds between the starts of children that die while idle."""
 
 _columns = attrgetter(*(field.name for field in fields(Job)))
 
@@ -57,6 +55,7 @@ class ProcessRunner:
         self._load = application.loader()
         self._preparation = spawn.get_preparation_data("pgq-handler")
         self._preparation["authkey"] = bytes(self._preparation["authkey"])
+        self._restart_pause = options.timings.restart_pause
         self._label = label
         self._fail = fail
         self._wakeups: queue.SimpleQueue[None] = queue.SimpleQueue()
@@ -143,7 +142,7 @@ class ProcessRunner:
 
     def _serve(self, child: ProcessGroup) -> None:
         """Pass units to the child until it ends or must be replaced."""
-        jobs_left, restart_at = self._max_jobs, time.monotonic() + RESTART_PAUSE
+        jobs_left, restart_at = self._max_jobs, time.monotonic() + self._restart_pause
         self._ready.add(child)
         self._events.slot_added()
         try:

@@ -1,0 +1,42 @@
+"""The worker's internal intervals and timeouts."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Timings:
+    """All values are in seconds."""
+
+    call_timeout: float = 15.0
+    """The wait for a response from the database, which normally takes milliseconds."""
+    isolated_timeout: float = 2.0
+    """The wait for each settlement when a blocked batch is resent one by one."""
+    first_backoff: float = 0.1
+    """The pause after a connection error. It doubles with each failure, up to `max_backoff`."""
+    max_backoff: float = 5.0
+    first_poll_pause: float = 0.01
+    """The pause after an empty poll. It doubles with each one, up to `poll_interval`."""
+    max_prefetch_wait: float = 0.5
+    """The time after which the worker releases a job that has not started."""
+    cancel_grace: float = 1.0
+    """The time for which a handler keeps its slot after its timeout, so that it can clean up."""
+    cancel_timeout: float = 5.0
+    """The wait of a stopping worker for cancelled coroutines."""
+    min_stall: float = 0.5
+    """The shortest stall that is logged. A busy machine causes shorter ones."""
+    ping_interval: float = 30.0
+    """The idle time after which the listener checks its connection."""
+    probe_timeout: float = 5.0
+    """The wait for the listener's probe notification."""
+    listen_retry: float = 60.0
+    """The pause after LISTEN was rejected or the probe failed."""
+    first_report: float = 1.0
+    """The delay of the first report, which would otherwise compete with the first claim."""
+    report_interval: float = 10.0
+    final_report_timeout: float = 0.5
+    """The wait of a stopping worker for its final report."""
+    restart_pause: float = 1.0
+    """The minimum time between the starts of child processes that die while idle."""
+
+
+TIMINGS = Timings()
