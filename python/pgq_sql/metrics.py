@@ -17,8 +17,8 @@ from prometheus_client.registry import Collector
 
 from . import AsyncWorker, Client, PgqError, QueueState, Shard, Worker
 from .client._views import all_stats
-from .worker._decorators import HandlerT, Work, jobs_of, wrap_handler
-from .worker._reconnect import Outage
+from .worker._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
+from .worker._runtime._outage import Outage
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
 OUTCOMES = ("acked", "retried", "dead", "released", "lost")

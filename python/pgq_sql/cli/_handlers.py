@@ -13,8 +13,8 @@ import typer
 
 from ..client import AsyncClient, Client
 from ..worker import AsyncWorker, Worker
-from ..worker._consumers import BatchConsumer, Consumer, is_coroutine_function
-from ..worker._schedules import Schedule
+from ..worker._database._schedules import Schedule
+from ..worker._handlers._consumers import BatchConsumer, Consumer, is_coroutine_function
 from ..worker._task_registry import TaskRegistry
 from ._base import FAILED, fail
 from ._output import single_line

@@ -11,7 +11,7 @@ from typing import Annotated
 import typer
 
 from .._schema import _install
-from ..worker._log import CONTROLS
+from ..worker._runtime._log import CONTROLS
 from ._base import FAILED, AsJson, Dsn, Schema, fail, open_client
 from ._lines import MAX_LENGTH, numbered_lines
 from ._options import integer_option

@@ -12,8 +12,9 @@ from datetime import timedelta
 from functools import cache, partial
 
 from .._db import _fork
-from ..worker import Lost, Snooze, _django
-from ..worker._async_runner import in_thread
+from ..worker import Lost, Snooze
+from ..worker._handlers import _django
+from ..worker._runners._coroutines import in_thread
 
 LOST_CHECK_INTERVAL = 0.05
 

@@ -14,17 +14,21 @@ from functools import partial
 from ..client import AsyncClient, Client
 from ..models import Job
 from ..worker import AsyncWorker, Worker
-from ..worker._async_jobs import AsyncBatch, AsyncRunningJob
-from ..worker._call_timeout import CallTimeout
-from ..worker._consumers import AnyConsumer, AsyncHandlers, BatchConsumer, Handlers, is_pattern
-from ..worker._jobs import Batch, HeldJob, RunningJob
-from ..worker._leases import Leases
-from ..worker._outcomes import outcome
-from ..worker._polling import QueuePoller
-from ..worker._reconnect import Outage
-from ..worker._requests import ClaimRequest
-from ..worker._round_trip import RoundTrip
-from ..worker._settlements import (
+from ..worker._database._leases import Leases
+from ..worker._database._requests import ClaimRequest
+from ..worker._database._round_trip import RoundTrip
+from ..worker._database._settler import Settler
+from ..worker._dispatch._polling import QueuePoller
+from ..worker._handlers._async_jobs import AsyncBatch, AsyncRunningJob
+from ..worker._handlers._consumers import (
+    AnyConsumer,
+    AsyncHandlers,
+    BatchConsumer,
+    Handlers,
+    is_pattern,
+)
+from ..worker._handlers._jobs import Batch, HeldJob, RunningJob
+from ..worker._handlers._settlements import (
     AbandonLease,
     DeadLetter,
     Retry,
@@ -33,10 +37,12 @@ from ..worker._settlements import (
     from_exception,
     from_result,
 )
-from ..worker._settler import Settler
+from ..worker._handlers._transaction import WorkerContext
+from ..worker._outcomes import outcome
+from ..worker._runtime._call_timeout import CallTimeout
+from ..worker._runtime._outage import Outage
+from ..worker._runtime._watchdog import Watchdog
 from ..worker._task_registry import TaskRegistry
-from ..worker._transaction import WorkerContext
-from ..worker._watchdog import Watchdog
 from ._asserts import every_job
 
 log = logging.getLogger("pgq_sql.testing")

@@ -7,8 +7,8 @@ from datetime import timedelta
 
 from .._db._conninfo import with_defaults
 from ..errors import InvalidArgument
-from ._schedules import Schedule
-from ._timings import Timings
+from ._database._schedules import Schedule
+from ._runtime._timings import Timings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

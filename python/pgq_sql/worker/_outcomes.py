@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 
-from ._log import log_job
-from ._settlements import NOT_COMMITTED, Settlement
+from ._handlers._settlements import NOT_COMMITTED, Settlement
+from ._runtime._log import log_job
 
 
 def outcome(settlement: Settlement) -> str:

@@ -19,27 +19,27 @@ from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
-from ._async_jobs import AsyncBatch, AsyncRunningJob
-from ._async_runner import AsyncRunner, in_thread
-from ._call_timeout import CallTimeout
-from ._consumers import AsyncHandlers, Handlers, consumers, reject_coroutines
-from ._dispatcher import Dispatcher
-from ._jobs import Batch, HeldJob, RunningJob
-from ._log import log
+from ._database._schedules import Schedule
+from ._database._shard import find_placement
+from ._dispatch._dispatcher import Dispatcher
+from ._handlers._async_jobs import AsyncBatch, AsyncRunningJob
+from ._handlers._consumers import AsyncHandlers, Handlers, consumers, reject_coroutines
+from ._handlers._jobs import Batch, HeldJob, RunningJob
+from ._handlers._transaction import WorkerContext
 from ._options import Options
 from ._process._application import Application, HasApplication
 from ._process._json import passing_json_through
 from ._process._runner import ProcessRunner
-from ._runner import Runner, RunnerEvents, Unit
-from ._schedules import Schedule
-from ._shard import find_placement
-from ._signals import handle_signals
+from ._runners._call import Runner, RunnerEvents, Unit
+from ._runners._coroutines import AsyncRunner, in_thread
+from ._runners._threads import ThreadRunner
+from ._runtime._call_timeout import CallTimeout
+from ._runtime._log import log
+from ._runtime._signals import handle_signals
+from ._runtime._timings import TIMINGS
+from ._runtime._watchdog import Watchdog
 from ._status import Health, Report
-from ._thread_runner import ThreadRunner
-from ._timings import TIMINGS
-from ._transaction import WorkerContext
 from ._wakeup import SIGNAL_CHECK_INTERVAL
-from ._watchdog import Watchdog
 
 C = TypeVar("C", Client, AsyncClient)
 

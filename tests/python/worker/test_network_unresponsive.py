@@ -12,8 +12,8 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql._db import _socket_abort
-from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
-from pgq_sql.worker._watchdog import Watchdog
+from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
+from pgq_sql.worker._runtime._watchdog import Watchdog
 from support.proxied_worker import (
     SETTLE,
     WAIT_TIMEOUT,
@@ -134,8 +134,8 @@ class TestHalfOpen:
 CANCEL_SCRIPT = """\
 import sys, psycopg
 from pgq_sql._db import _socket_abort
-from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
-from pgq_sql.worker._watchdog import Watchdog
+from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
+from pgq_sql.worker._runtime._watchdog import Watchdog
 _socket_abort.CANCEL_TIMEOUT = 0.2
 conn = psycopg.connect(sys.argv[1], autocommit=True)
 print("connected", flush=True)

@@ -6,9 +6,9 @@ import time
 import pytest
 
 from pgq_sql import Worker
-from pgq_sql.worker import _prefetch
-from pgq_sql.worker._prefetch import Prefetch
-from pgq_sql.worker._thread_runner import ThreadRunner
+from pgq_sql.worker._dispatch import _prefetch
+from pgq_sql.worker._dispatch._prefetch import Prefetch
+from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._wakeup import Bell
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until

@@ -9,9 +9,9 @@ import psycopg
 import pytest
 
 from pgq_sql._db._socket_abort import AbortableConnection
-from pgq_sql.worker._call_timeout import CallTimeout, NoResponse
+from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
+from pgq_sql.worker._runtime._watchdog import Watchdog
 from pgq_sql.worker._wakeup import Bell
-from pgq_sql.worker._watchdog import Watchdog
 from support.servers import wait_until
 from support.sql import scalar
 from support.workers import WAIT_TIMEOUT

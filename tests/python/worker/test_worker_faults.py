@@ -10,11 +10,11 @@ import pytest
 
 from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connector import Connector
-from pgq_sql.worker._call_timeout import CallTimeout
-from pgq_sql.worker._log import log
-from pgq_sql.worker._reconnect import Outage
-from pgq_sql.worker._timings import TIMINGS
-from pgq_sql.worker._watchdog import Watchdog
+from pgq_sql.worker._runtime._call_timeout import CallTimeout
+from pgq_sql.worker._runtime._log import log
+from pgq_sql.worker._runtime._outage import Outage
+from pgq_sql.worker._runtime._timings import TIMINGS
+from pgq_sql.worker._runtime._watchdog import Watchdog
 from support.servers import wait_until
 from support.workers import (
     NEVER,

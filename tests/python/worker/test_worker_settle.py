@@ -6,7 +6,7 @@ import pytest
 
 import pgq_sql
 from pgq_sql import DeadLetter, Report, Retry, Snooze, Worker
-from pgq_sql.worker._error_text import ERROR_LIMIT
+from pgq_sql.worker._handlers._error_text import ERROR_LIMIT
 from support.workers import SECOND, states
 
 

@@ -21,7 +21,7 @@ from ...client import Client
 from ...client._internal import database_of
 from ...errors import PgqError
 from ...worker import Report, Worker
-from ...worker._jobs import RunningJob
+from ...worker._handlers._jobs import RunningJob
 
 QUEUE = "demo"
 BATCH = 200

@@ -17,8 +17,8 @@ from typing import Any, TypeAlias
 from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
-from .. import _decorators
-from .._consumers import AnyConsumer, BatchConsumer, Consumer
+from .._handlers import _decorators
+from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
 
 Loaders: TypeAlias = list[Callable[[], Any]]
 """Picklable alternatives for loading one object. Only the child can find out which of them work,

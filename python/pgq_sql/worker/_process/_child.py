@@ -25,18 +25,18 @@ from typing import Any
 
 from ...client import AsyncClient
 from ...client._internal import database_of, for_handlers
-from .. import _django
-from .._async_jobs import AsyncBatch, AsyncRunningJob
-from .._call_timeout import CallTimeout
-from .._consumers import Consumers
-from .._error_text import error_text
-from .._jobs import Batch, HeldJob, Lost, RunningJob
-from .._settlements import from_unreadable
-from .._signals import STOP_SIGNALS, handle_signals
-from .._thread_runner import call_handler
-from .._timings import TIMINGS
-from .._transaction import TransactionState, WorkerContext
-from .._watchdog import Watchdog
+from .._handlers import _django
+from .._handlers._async_jobs import AsyncBatch, AsyncRunningJob
+from .._handlers._consumers import Consumers
+from .._handlers._error_text import error_text
+from .._handlers._jobs import Batch, HeldJob, Lost, RunningJob
+from .._handlers._settlements import from_unreadable
+from .._handlers._transaction import TransactionState, WorkerContext
+from .._runners._threads import call_handler
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._signals import STOP_SIGNALS, handle_signals
+from .._runtime._timings import TIMINGS
+from .._runtime._watchdog import Watchdog
 from ._application import Application
 from ._json import decode, encode_result
 from ._logs import forward_logs

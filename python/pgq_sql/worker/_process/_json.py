@@ -8,9 +8,9 @@ import logging
 from ...client import AsyncClient, Client
 from ...client._internal import database_of, with_database
 from ...models import Unreadable
-from .._log import log_job
-from .._settlements import Settlement
-from ._encoded import Encoded
+from .._handlers._settlements import Settlement
+from .._runtime._encoded import Encoded
+from .._runtime._log import log_job
 
 
 def passing_json_through(client: Client) -> Client:

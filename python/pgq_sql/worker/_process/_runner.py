@@ -17,11 +17,11 @@ from typing import Any, Self
 
 from ...errors import InvalidArgument, InvalidState
 from ...models import Job
-from .._log import log
+from .._handlers._settlements import Settlement, from_exception, released
 from .._options import Options
-from .._runner import RunnerEvents, Unit
-from .._settlements import Settlement, from_exception, released
-from .._signals import STOP_SIGNALS
+from .._runners._call import RunnerEvents, Unit
+from .._runtime._log import log
+from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
 from ._group import ProcessGroup
 from ._logs import handle_forwarded, log_levels

@@ -1,0 +1,1 @@
+"""The worker's database calls: claims, settlements, renewals and notifications."""

@@ -1,0 +1,217 @@
+"""Listens on a dedicated connection and wakes the worker when a job arrives in an idle queue."""
+
+from __future__ import annotations
+
+import secrets
+import selectors
+import socket
+import threading
+import time
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from functools import partial
+
+import psycopg
+from psycopg import sql
+from psycopg.pq import ConnStatus
+
+from ..._db import _fork
+from ..._db._conninfo import Connection
+from ...client import Client
+from ...client._internal import database_of, read_committed
+from ...errors import InvalidState, QueueNotFound
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._log import log
+from .._runtime._outage import UNREACHABLE, Outage, one_line
+from .._runtime._timings import Timings
+
+PROBE_CHANNEL = "pgq_sql.trial"
+"""The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
+
+
+class Listener:
+    """Holds the idle locks of the watched queues, and calls `wake` with those that are notified.
+
+    Each queue is also woken when watching starts, because a job may have arrived before LISTEN.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        connect: Callable[[], Connection],
+        outage: Outage,
+        wake: Callable[[Collection[str]], None],
+        call_timeout: CallTimeout,
+        timings: Timings,
+    ) -> None:
+        self._client = client
+        self._connect = connect
+        self._outage = outage
+        self._wake = wake
+        self._call_timeout = call_timeout
+        self._timings = timings
+        self._wanted: frozenset[str] = frozenset()
+        self._closed = False
+        self._failure_logged = False
+        # Wake the thread through a socket, which it can select on together with the connection.
+        with _fork.lock:
+            self._wakeup_reader, self._wakeup_writer = socket.socketpair()
+            _fork.resettable.add(self)
+        self._wakeup_reader.setblocking(False)
+        self._wakeup_writer.setblocking(False)
+        self._thread = threading.Thread(target=self._run, name="pgq-listener", daemon=True)
+        self._thread.start()
+
+    def watch(self, queues: frozenset[str]) -> None:
+        """Replace the set of watched queues."""
+        if queues != self._wanted:
+            self._wanted = queues
+            self._interrupt()
+
+    def close(self, timeout: float) -> None:
+        """Stop the thread and close its connection, waiting up to `timeout` seconds."""
+        self._closed = True
+        self._interrupt()
+        self._thread.join(timeout)
+
+    def reset_in_child(self) -> None:
+        """Close the child's copies of the wakeup sockets."""
+        self._wakeup_reader.close()
+        self._wakeup_writer.close()
+
+    def _interrupt(self) -> None:
+        # If the socket is full, a wakeup is pending. If it is closed, the thread has exited.
+        with suppress(OSError):
+            self._wakeup_writer.send(b"!")
+
+    def _run(self) -> None:
+        with self._wakeup_reader, self._wakeup_writer:
+            self._listen()
+
+    def _listen(self) -> None:
+        while not self._closed:
+            try:
+                with self._connect() as conn:
+                    _Session(self, conn).serve()
+                return
+            except UNREACHABLE as error:
+                self._sleep(self._outage.failed("listener", error))
+            except Exception as error:
+                if not self._failure_logged:
+                    self._failure_logged = True
+                    log.warning("cannot listen, falling back to polling: %s", one_line(error))
+                self._sleep(self._timings.listen_retry)
+
+    def _sleep(self, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._wakeup_reader, selectors.EVENT_READ)
+            while not self._closed and (left := deadline - time.monotonic()) > 0:
+                if selector.select(left):
+                    self._clear_wakeups()
+
+    def _clear_wakeups(self) -> None:
+        with suppress(BlockingIOError):
+            while self._wakeup_reader.recv(1024):
+                pass
+
+
+class _Session:
+    """The listener's state for one connection."""
+
+    def __init__(self, listener: Listener, conn: Connection) -> None:
+        self._listener = listener
+        self._conn = conn
+        self._call_timeout = partial(listener._call_timeout.guard, conn)
+        self._received: set[tuple[str, str]] = set()
+        self._held: set[str] = set()
+        self._queues: dict[str, str] = {}
+        # Notifications can arrive with the response to any statement.
+        conn.add_notify_handler(lambda notify: self._received.add((notify.channel, notify.payload)))
+
+    def serve(self) -> None:
+        listener = self._listener
+        self._ping()
+        with selectors.DefaultSelector() as selector:
+            selector.register(listener._wakeup_reader, selectors.EVENT_READ)
+            selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
+            self._probe(selector)
+            while not listener._closed:
+                self._update_idle_locks(listener._wanted)
+                self._deliver_notifications()
+                if not selector.select(listener._timings.ping_interval):
+                    self._ping()
+                listener._clear_wakeups()
+
+    def _ping(self) -> None:
+        with self._call_timeout():
+            self._conn.execute("select 1")
+        self._listener._outage.recovered("listener")
+
+    def _probe(self, selector: selectors.BaseSelector) -> None:
+        """Check that notifications arrive on this connection before taking any idle lock.
+
+        A pooler in transaction mode accepts LISTEN but delivers nothing, and `wait_begin` would
+        leave its lock on a server session that other clients use.
+        """
+        listener, channel, nonce = (
+            self._listener,
+            sql.Identifier(PROBE_CHANNEL),
+            secrets.token_hex(8),
+        )
+        with self._call_timeout():
+            self._conn.execute(sql.SQL("listen {}").format(channel))
+        with database_of(listener._client).borrow() as other, listener._call_timeout.guard(other):
+            other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
+        deadline = time.monotonic() + listener._timings.probe_timeout
+        while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:
+            if (left := deadline - time.monotonic()) <= 0:
+                break
+            selector.select(left)
+            listener._clear_wakeups()
+            self._read_notifications()
+        with self._call_timeout():
+            self._conn.execute(sql.SQL("unlisten {}").format(channel))
+        if received:
+            listener._failure_logged = False
+        elif not listener._closed:
+            raise psycopg.NotSupportedError(
+                "the test notification did not arrive; behind a pooler, set listener_dsn"
+            )
+
+    def _update_idle_locks(self, wanted: frozenset[str]) -> None:
+        """Acquire the idle locks of the `wanted` queues and release the others."""
+        for name in self._held - wanted:
+            self._held.discard(name)
+            with (
+                suppress(QueueNotFound, InvalidState),
+                self._call_timeout(),
+                read_committed(self._conn),
+            ):
+                self._listener._client.wait_end(name, conn=self._conn)
+        for name in wanted - self._held:
+            # If the queue was dropped, the dispatcher logs that and keeps polling.
+            with suppress(QueueNotFound), self._call_timeout():
+                with read_committed(self._conn):
+                    channel = self._listener._client.wait_begin(name, conn=self._conn)
+                self._held.add(name)
+                if channel not in self._queues:
+                    self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+                    self._queues[channel] = name
+                self._listener._wake([name])
+
+    def _deliver_notifications(self) -> None:
+        """Wake the queues for which notifications have arrived."""
+        self._read_notifications()
+        woken = {self._queues[channel] for channel, _ in self._received if channel in self._queues}
+        self._received.clear()
+        if woken:
+            self._listener._wake(woken)
+
+    def _read_notifications(self) -> None:
+        pgconn = self._conn.pgconn
+        pgconn.consume_input()
+        while notify := pgconn.notifies():
+            self._received.add((notify.relname.decode(), notify.extra.decode()))
+        if pgconn.status != ConnStatus.OK:
+            raise psycopg.OperationalError("the connection was closed")

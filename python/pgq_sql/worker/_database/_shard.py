@@ -1,0 +1,78 @@
+"""Looks up the shard of a worker's queues on a router."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Iterable
+from typing import NamedTuple
+
+from ...client import Client
+from ...errors import InvalidArgument
+from ...models import ShardAddress
+from .._handlers._consumers import is_pattern
+from .._runtime._log import log
+from .._runtime._outage import UNREACHABLE, Outage
+from ._schedules import Schedule
+
+STOP_CHECK_INTERVAL = 0.05
+
+
+class Placement(NamedTuple):
+    """A worker's shard, and those of its schedules whose queues are on that shard."""
+
+    shard: ShardAddress
+    schedules: tuple[Schedule, ...]
+
+
+def find_placement(
+    router: Client,
+    queues: Collection[str],
+    schedules: Collection[Schedule],
+    stopping: Callable[[], bool],
+) -> Placement | None:
+    """Wait for the router's answer. Return None if it is not a router or the worker stops first."""
+    outage, retry_at = Outage(log), 0.0
+    while not stopping():
+        if time.monotonic() < retry_at:
+            time.sleep(STOP_CHECK_INTERVAL)
+            continue
+        try:
+            placement = _look_up(router, queues, schedules)
+        except UNREACHABLE as error:
+            retry_at = time.monotonic() + outage.failed("router", error)
+        else:
+            outage.recovered("router")
+            return placement
+    return None
+
+
+def _look_up(
+    router: Client, queues: Iterable[str], schedules: Iterable[Schedule]
+) -> Placement | None:
+    if not router.is_router():
+        return None
+    found = {
+        shard: queue
+        for queue in queues
+        if not is_pattern(queue) and (shard := router.queue_shard(queue))
+    }
+    if not found:
+        raise InvalidArgument(
+            "a queue pattern does not identify a shard",
+            hint="Add the name of one queue of the shard, or connect to the shard directly.",
+        )
+    if len(found) > 1:
+        raise InvalidArgument(
+            "a worker's queues must be on one shard",
+            detail=", ".join(f'"{queue}" is on shard {one.shard}' for one, queue in found.items()),
+            hint="Run a worker for each shard.",
+        )
+    (shard,) = found
+    log.info("connecting to shard %d", shard.shard)
+    local = []
+    for schedule in schedules:
+        if router.queue_shard(schedule.queue) == shard:
+            local.append(schedule)
+        else:
+            log.info("schedule %s: skipped, because its queue is on another shard", schedule.name)
+    return Placement(shard, tuple(local))

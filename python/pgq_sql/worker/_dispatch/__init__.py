@@ -1,0 +1,1 @@
+"""Decides when to claim, start, time out and settle jobs."""

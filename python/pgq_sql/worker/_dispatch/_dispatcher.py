@@ -1,0 +1,327 @@
+"""The worker's main loop, which decides what to settle, how much to claim and when to sleep."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+from ..._db._conninfo import Connection
+from ...client import Client
+from ...errors import QueueNotFound
+from .._database._leases import Leases
+from .._database._listener import Listener
+from .._database._requests import ClaimRequest
+from .._database._retry import DbRetry
+from .._database._round_trip import RoundTrip
+from .._database._settler import Settler
+from .._handlers._consumers import AnyConsumer, BatchConsumer
+from .._handlers._jobs import HeldJob
+from .._handlers._settlements import Settlement
+from .._options import Options
+from .._outcomes import log_outcome, outcome
+from .._runners._call import Runner, RunnerEvents, Unit
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._log import log
+from .._runtime._outage import Outage, one_line
+from .._runtime._watchdog import Watchdog
+from .._status import Health
+from .._wakeup import Bell
+from ._handler_calls import HandlerCalls
+from ._prefetch import MAX_UNSIZED_PREFETCH
+from ._queues import Queues
+from ._reporter import Reporter
+
+CLOSE_TIMEOUT = 5.0
+"""Seconds to wait for each component's threads during a graceful shutdown."""
+
+
+class Dispatcher:
+    """Drives the components for one call of a worker's `run`."""
+
+    def __init__(
+        self,
+        client: Client,
+        consumers: Mapping[str, AnyConsumer],
+        start_runner: Callable[[RunnerEvents], Runner],
+        make_job: Callable[..., HeldJob],
+        make_batch: Callable[[Iterable[Any]], Unit],
+        counts: Counter[str],
+        *,
+        worker: str,
+        options: Options,
+        watchdog: Watchdog,
+        call_timeout: CallTimeout,
+        connect_listener: Callable[[], Connection] | None,
+    ) -> None:
+        self._counts = counts
+        self._options = options
+        timings = options.timings
+        self._bell = Bell()
+        self._prepared = self._stopping = self.aborting = self._draining = False
+        self._make_batch = make_batch
+        self._pollers = Queues(consumers, options)
+        self._watchdog = watchdog
+        self._outage = outage = Outage(log, watchdog, timings)
+        self._round_trip = RoundTrip(client, worker, make_job, call_timeout)
+        self._calls = HandlerCalls(
+            options, self._pollers, start_runner, self._check_result, counts, watchdog, self._bell
+        )
+        self._lock = self._calls.lock
+        self._leases = Leases(client, outage, self._calls, watchdog, call_timeout, timings)
+        self._settler = Settler(self._round_trip, self._leases)
+        self._db = DbRetry(self._round_trip, self._leases, outage, self, timings.isolated_timeout)
+        self._reporter = Reporter(
+            client,
+            self._calls,
+            outage,
+            call_timeout,
+            timings,
+            worker=worker,
+            queues=consumers,
+            concurrency=options.slots,
+        )
+        self._listener = connect_listener and Listener(
+            client, connect_listener, outage, self._wake, call_timeout, timings
+        )
+
+    # Called from other threads
+
+    def stop(self, now: bool) -> None:
+        """Make `run` return; with `now`, without waiting. This must be safe in signal handlers."""
+        self._stopping = True
+        if now:
+            self.aborting = True
+            self._watchdog.abort()
+        self._bell.ring()
+
+    def health(self) -> Health:
+        """Return the worker's health. This takes no lock, so that it cannot block."""
+        stuck, outage = len(self._calls.stuck), self._outage.cause
+        failing = [one.name for one in list(self._pollers.values()) if one.failure_logged]
+        conditions = {
+            f"handlers that timed out and still occupy a slot: {stuck}": stuck,
+            f"the database is unavailable: {outage}": outage,
+            f"cannot claim from these queues: {', '.join(failing)}": failing,
+            "the worker is starting": not (self._prepared and self._calls.had_slots),
+            "the worker is stopping": self._stopping,
+        }
+        problems = tuple(text for text, applies in conditions.items() if applies)
+        return Health(not stuck, not problems, problems, len(self._calls.abandoned))
+
+    def _check_result(self, settlement: Settlement) -> None:
+        self._settler.drop_invalid_result(settlement)
+
+    def _wake(self, queues: Collection[str]) -> None:
+        with self._lock:
+            for name in queues:
+                if poller := self._pollers.get(name):
+                    poller.wake()
+        self._bell.ring()
+
+    # The loop
+
+    def run(self, until_idle: bool) -> None:
+        """Process jobs until stopped or, with `until_idle`, until no job is ready."""
+        try:
+            self._prepare(until_idle)
+            self._work(until_idle)
+            self._drain()
+        except Exception as error:
+            # Log it now: the caller may not collect the exception until much later.
+            log.error("worker stopped by an error: %s", one_line(error))
+            raise
+        finally:
+            handlers_running = bool(self._calls.unsettled or self._calls.stuck)
+            try:
+                self._counts["left"] += self._release_rest()
+            finally:
+                self._close(handlers_running)
+
+    def _prepare(self, until_idle: bool) -> None:
+        """Check the schema and declare the schedules, waiting until the database is available.
+
+        A missing queue is an error only with `until_idle`. Otherwise it may still be created.
+        """
+        while not self._stopping:
+            if self._db.check(list(self._pollers), until_idle, self._options.schedules):
+                self._prepared = True
+                self._reporter.start()
+                return
+            self._sleep()
+
+    def _work(self, until_idle: bool) -> None:
+        while not self._stopping:
+            if self._calls.prefetch.deadline <= time.monotonic():
+                self._calls.release_waiting()
+            settlements = self._take_finished()
+            # A poll proves that the queues are idle only if no handler is running.
+            may_finish = until_idle and not self._calls.active
+            if until_idle and settlements:
+                # The finished handlers may have enqueued jobs in any queue.
+                with self._lock:
+                    for poller in self._pollers.values():
+                        poller.poll_now()
+            requests = self._plan(may_finish, bool(settlements))
+            self._db.send(settlements, requests)
+            if self._listener:
+                self._listener.watch(self._pollers.watched())
+            idle = all(poller.idle for poller in self._pollers.values())
+            if idle:
+                self._calls.prefetch.shorten_pause(1)  # no released job is left in a backlog
+            if may_finish and idle and not self._calls.active and not self._calls.settlements:
+                return
+            self._sleep()
+
+    def _drain(self) -> None:
+        """Release unstarted jobs, and settle running ones until the drain timeout."""
+        self._draining = True
+        self._calls.release_waiting()
+        seconds = self._options.drain_timeout.total_seconds()
+        deadline = time.monotonic() + seconds
+        if (running := len(self._calls.unsettled)) and not self.aborting:
+            log.info("stopping: waiting up to %g s for running handlers (%d)", seconds, running)
+        while self._has_claims and not self.aborting and time.monotonic() < deadline:
+            self._sleep(deadline)
+            self._db.send(self._take_finished(), [])
+
+    @property
+    def _has_claims(self) -> bool:
+        """Whether a handler is running, or a job with a valid lease has yet to be settled."""
+        with self._lock:
+            valid = any(not one.job.lost for one in self._calls.settlements)
+            return valid or bool(self._calls.unsettled)
+
+    def _release_rest(self) -> int:
+        """Release unfinished jobs, and return the number of claims that could not be settled.
+
+        The jobs keep their attempt, and any later results of their handlers are ignored.
+        """
+        self._calls.release_all()
+        held = self._take_finished()
+        if self.aborting:
+            return len(held)
+        self._db.send(held, [])
+        left = [one for one in held if one.response is None]
+        if left:
+            log.warning("unsettled claims left until their leases expire: %d", len(left))
+        return len(left)
+
+    def _close(self, handlers_running: bool) -> None:
+        timeout = 0.0 if self.aborting else CLOSE_TIMEOUT
+        self._reporter.close(final=not self.aborting)
+        if self._listener:
+            self._listener.close(timeout)
+        self._calls.runner.close(0.0 if handlers_running else timeout)
+        self._leases.close(timeout)
+        self._watchdog.close(timeout)
+
+    # Scheduling
+
+    def _sleep(self, until: float = math.inf) -> None:
+        """Sleep until there is work to do, or until the monotonic time `until`."""
+        while not self.aborting and (self._draining or not self._stopping):
+            with self._lock:
+                pause = min(self._next_action_at(), until) - time.monotonic()
+            if pause <= 0:
+                return
+            self._bell.wait(pause)
+
+    def _next_action_at(self) -> float:
+        if self._db.resume_at > time.monotonic():
+            return self._db.resume_at
+        if self._calls.settlements:
+            return -math.inf
+        times = [self._calls.prefetch.deadline]
+        if not self._draining and self._calls.wanted > 0:
+            times += (poller.poll_at() for poller in self._pollers.values() if poller.capacity > 0)
+        return min(times)
+
+    def _take_finished(self) -> list[Settlement]:
+        # This omits the claims that are already counted as lost.
+        return self._settler.begin(self._calls.take_settlements())
+
+    def _plan(self, may_finish: bool, settling: bool) -> list[ClaimRequest]:
+        if (free := self._calls.wanted) <= 0:
+            return []
+        if not self._round_trip.combined:
+            free = min(free, self._options.slots + MAX_UNSIZED_PREFETCH)
+        with self._lock:
+            return self._pollers.plan(
+                free, may_finish=may_finish, settling=settling, can_poll=self._round_trip.combined
+            )
+
+    # Callbacks of DbRetry
+
+    def resend_later(self, settlements: Sequence[Settlement]) -> None:
+        """Queue the settlements again, and renew their leases until they are sent."""
+        self._leases.resume_renewal(one.job for one in settlements)
+        self._calls.add_settlements(settlements)
+
+    def give_up(self, settlement: Settlement) -> None:
+        """Count the claim as lost and let its lease expire."""
+        self._leases.drop([settlement.job])
+        with self._lock:
+            self._counts["lost"] += 1
+
+    def claimed(self, request: ClaimRequest, sent_at: float) -> None:
+        """Record the result of a poll and submit its jobs to the runner."""
+        if request.poller.failure_logged:
+            log.info("queue %s: claiming resumed", request.poller.name)
+        consumer, jobs = request.poller.consumer, request.jobs
+        with self._lock:
+            self._pollers.record(request)
+            if not jobs:
+                return
+            self._counts["claimed"] += len(jobs)
+            self._calls.activity[request.poller.name].add_claim(jobs)
+        if failures := self._settler.take_unreadable(request, sent_at):
+            self._calls.add_settlements(failures)
+            jobs = request.jobs
+        units: list[Unit]
+        if isinstance(consumer, BatchConsumer):
+            units = [
+                self._make_batch(batch[start : start + consumer.size])
+                for batch in request.batches
+                for start in range(0, len(batch), consumer.size)
+            ]
+        else:
+            units = [(job,) for job in jobs]
+        if units:
+            self._leases.add(jobs, sent_at)
+            self._calls.submit(request.poller, units, request.size)
+
+    def claim_rejected(self, request: ClaimRequest, error: Exception) -> None:
+        """Postpone the queue's next poll, and log its first failure."""
+        poller = request.poller
+        with self._lock:
+            poller.failed()
+            if isinstance(error, QueueNotFound) and self._pollers.remove_dropped(poller):
+                return
+        if not poller.failure_logged:
+            poller.failure_logged = True
+            log.error("queue %s: cannot claim: %s", poller.name, one_line(error))
+            if isinstance(error, QueueNotFound) and self._options.find_shard:
+                log.error(
+                    "queue %s: if it has moved to another shard, restart the worker", poller.name
+                )
+
+    def settled(self, settlements: Sequence[Settlement]) -> None:
+        """Count and log the outcomes of settlements that have received a response."""
+        self._settler.complete(settlements)
+        by_queue: defaultdict[str, list[str]] = defaultdict(list)
+        for one in settlements:
+            by_queue[one.job.queue].append(outcome(one))
+        unusual = False
+        with self._lock:
+            for queue, outcomes in by_queue.items():
+                for name in set(outcomes):
+                    count = outcomes.count(name)
+                    self._counts[name] += count
+                    self._calls.activity[queue].add_outcome(name, count)
+                    unusual |= name not in ("acked", "released")
+        if unusual or any(one.error for one in settlements):
+            for settlement in settlements:
+                log_outcome(settlement, outcome(settlement))

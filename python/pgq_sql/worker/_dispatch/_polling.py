@@ -1,0 +1,145 @@
+"""Decides when to poll each queue and how many jobs to claim from it."""
+
+from __future__ import annotations
+
+import math
+import random
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from .._handlers._consumers import AnyConsumer
+from .._runtime._outage import jittered
+from .._runtime._timings import TIMINGS
+
+MIN_PAUSE = 0.001
+MAX_CLAIM_SIZE = 1000
+"""The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
+MAX_MUTE = 1.0
+"""The longest time, in seconds, that notifications are deferred after repeated empty polls."""
+BUSY_AFTER = 3
+"""Consecutive successful polls after which notifications cost more than they save."""
+
+
+@dataclass(slots=True, eq=False)
+class QueuePoller:
+    """A worker's polling state for one queue. All times are on the monotonic clock."""
+
+    name: str
+    poll_interval: float
+    consumer: AnyConsumer
+    first_pause: float = TIMINGS.first_poll_pause
+    running: int = 0
+    """The number of handler calls that are running or waiting to start."""
+    next_poll: float = 0.0
+    empty: bool = False
+    """True if the last poll returned no jobs."""
+    idle: bool = False
+    """True if a poll has confirmed that no job is due and no notification has arrived since."""
+    failure_logged: bool = False
+    needs_claim: bool = False
+    """True if `poll_queues` has found work since the last claim."""
+    early_poll: float = math.inf
+    """The time from which the next poll may be made along with another queue's."""
+    _empty_polls: int = 0
+    _successful_polls: int = 0
+    _notified: bool = True
+    _poll_was_notified: bool = False
+    _false_wakeups: int = 0
+    _muted_until: float = -math.inf
+
+    @property
+    def capacity(self) -> float:
+        """The number of additional handler calls that the consumer's limit allows."""
+        limit = self.consumer.limit
+        return math.inf if limit is None else limit - self.running
+
+    @property
+    def watched(self) -> bool:
+        """Whether the listener should watch this queue."""
+        return self._successful_polls < BUSY_AFTER
+
+    def wake(self) -> None:
+        """Record a notification. It triggers a poll as soon as notifications are not muted."""
+        self._notified, self.idle = True, False
+        if self._muted_until < time.monotonic() - self.poll_interval:
+            self._false_wakeups = 0
+        if not self._false_wakeups:
+            self._empty_polls = 0
+
+    def poll_now(self) -> None:
+        """Make the next poll due immediately."""
+        self.next_poll, self.idle = -math.inf, False
+
+    def claim_now(self) -> None:
+        """Make a claim due. `idle` is unchanged: `poll_queues` also reports running jobs."""
+        self.next_poll, self.needs_claim = -math.inf, True
+
+    def poll_at(self) -> float:
+        """Return the time of the next poll."""
+        return min(self.next_poll, self._muted_until) if self._notified else self.next_poll
+
+    @property
+    def needs_due_time(self) -> bool:
+        """Whether the next poll is likely to be empty and should also query `next_run_at`."""
+        return self.empty and not self._notified
+
+    @property
+    def quiet(self) -> bool:
+        """Whether `poll_queues` can replace the next claim."""
+        return self.empty and not self._notified and not self.needs_claim
+
+    def begin_poll(self) -> None:
+        """Record the start of a poll. Later notifications apply to the next one."""
+        self._poll_was_notified, self._notified = self._notified, False
+
+    def end_poll(self, jobs: int, more: bool, with_due_time: bool, due_in: float | None) -> None:
+        """Schedule the next poll from the result of this one; see `ClaimRequest`."""
+        now = time.monotonic()
+        self.failure_logged = self.needs_claim = False
+        self.empty = not jobs
+        self.idle = not jobs and with_due_time and (due_in is None or due_in > 0)
+        if jobs:
+            self._empty_polls = self._false_wakeups = 0
+            self._muted_until = -math.inf
+            self._successful_polls += 1
+            # A partial result means that no other job could be claimed just now.
+            self.next_poll = now if more else now + self.first_pause
+            return
+        pause = min(self.first_pause * 2 ** min(self._empty_polls, 30), self.poll_interval)
+        self._empty_polls += 1
+        self._successful_polls = 0
+        self.next_poll, self.early_poll = now + jittered(pause), now + pause / 3
+        if self._poll_was_notified:
+            # Another worker got the job first, or the channel is being flooded.
+            mute_for = min(self.first_pause * 2**self._false_wakeups, MAX_MUTE, self.poll_interval)
+            self._muted_until = now + mute_for
+            self._false_wakeups = min(self._false_wakeups + 1, 30)
+        if due_in is not None and due_in > 0:
+            self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
+
+    def failed(self) -> None:
+        """Record a rejected claim, and postpone the next poll by the full poll interval."""
+        # `empty` keeps the claim out of ack transactions, which it would abort. `idle` keeps
+        # until_idle from waiting for this queue.
+        self.empty = self.idle = self.needs_claim = True
+        self.next_poll = time.monotonic() + jittered(self.poll_interval)
+
+
+def allocate(pollers: Sequence[QueuePoller], free: int) -> dict[QueuePoller, int]:
+    """Divide `free` handler slots by weight, and return the number of jobs to claim per queue."""
+    if not pollers:
+        return {}
+    total = sum(poller.consumer.weight for poller in pollers)
+    exact = {poller: free * poller.consumer.weight / total for poller in pollers}
+    handlers = {poller: int(share) for poller, share in exact.items()}
+    # Assign the remainder at random, which is fair on average and needs no state.
+    if rest := free - sum(handlers.values()):
+        fractions = [exact[poller] - handlers[poller] for poller in pollers]
+        for poller in random.choices(pollers, fractions, k=rest):  # noqa: S311
+            handlers[poller] += 1
+    return {
+        poller: min(int(min(count, poller.capacity)) * poller.consumer.size, MAX_CLAIM_SIZE)
+        for poller, count in handlers.items()
+        if count
+    }

@@ -1,0 +1,120 @@
+"""Sends the worker's state and counts to `report_worker`."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import socket
+import threading
+from collections.abc import Iterable
+from dataclasses import asdict
+from datetime import timedelta
+
+from ..._db._conninfo import Connection
+from ..._schema._versions import PACKAGE
+from ...client import Client
+from ...client._internal import database_of
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._log import log
+from .._runtime._outage import Outage, one_line
+from .._runtime._timings import Timings
+from ._handler_calls import HandlerCalls
+
+# Calling the function to find out would write an error to the server's log each time.
+CAN_REPORT = b"""
+    select pg_catalog.count(*) > 0
+    from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
+    where n.nspname = %(schema)s::text and p.proname = 'report_worker'
+      and pg_catalog.has_function_privilege(p.oid, 'execute')"""
+
+
+class Reporter:
+    """Reports from its own thread. After a failure, it resends the same counts and number."""
+
+    def __init__(
+        self,
+        client: Client,
+        calls: HandlerCalls,
+        outage: Outage,
+        call_timeout: CallTimeout,
+        timings: Timings,
+        *,
+        worker: str,
+        queues: Iterable[str],
+        concurrency: int,
+    ) -> None:
+        # The application's encoder may wrap or encrypt values.
+        self._database = database_of(client).with_codec(json.dumps, json.loads)
+        self._calls = calls
+        self._outage = outage
+        self._call_timeout = call_timeout
+        self._timings = timings
+        self._worker = worker
+        self._queues = list(queues)
+        self._concurrency = concurrency
+        self._instance = secrets.token_hex(16)
+        self._seq = 0
+        self._unconfirmed: dict[str, dict[str, float]] | None = None
+        self._final = False
+        self._closed = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="pgq-reporter", daemon=True)
+
+    def start(self) -> None:
+        """Start reporting."""
+        self._thread.start()
+
+    def close(self, *, final: bool) -> None:
+        """Stop reporting. With `final`, wait briefly for a last report, except in an outage."""
+        self._final = final and not self._outage.cause
+        self._closed.set()
+        if self._final and self._thread.is_alive():
+            self._thread.join(self._timings.final_report_timeout)
+
+    def _run(self) -> None:
+        pause = self._timings.first_report
+        while not self._closed.wait(pause):
+            if not self._outage.cause:
+                self._report(stopped=False)
+            pause = self._timings.report_interval
+        if self._final:
+            self._report(stopped=True)
+
+    def _report(self, *, stopped: bool) -> None:
+        database = self._database
+        try:
+            with database.borrow() as conn, self._call_timeout.guard(conn):
+                ((allowed,),) = database.run(
+                    conn, CAN_REPORT, {"schema": database.schema}
+                ).fetchall()
+                if allowed and self._unconfirmed is not None:
+                    self._send(conn, stopped=False)
+                counts = self._calls.take_activity()
+                if allowed:
+                    self._seq += 1
+                    self._unconfirmed = {queue: asdict(one) for queue, one in counts.items()}
+                    self._send(conn, stopped=stopped)
+        except Exception as error:
+            # The dispatcher logs outages, and jobs do not depend on reports.
+            log.debug("cannot report the worker: %s", one_line(error))
+
+    def _send(self, conn: Connection, *, stopped: bool) -> None:
+        stuck = len(self._calls.stuck)
+        self._database.execute(
+            conn,
+            "report_worker",
+            worker=self._worker,
+            queues=self._queues,
+            instance=self._instance,
+            seq=self._seq,
+            host=socket.gethostname(),
+            pid=os.getpid(),
+            version=PACKAGE,
+            concurrency=self._concurrency,
+            running=self._calls.running_jobs(),
+            counts=self._unconfirmed,
+            problem=f"handlers that timed out and still occupy a slot: {stuck}" if stuck else None,
+            stopped=stopped,
+            every=timedelta(seconds=max(self._timings.report_interval, 1)),
+        )
+        self._unconfirmed = None

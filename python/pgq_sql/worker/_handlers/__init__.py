@@ -1,0 +1,1 @@
+"""What handlers receive, how they are called, and what their results mean."""

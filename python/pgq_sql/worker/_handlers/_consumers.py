@@ -1,0 +1,160 @@
+"""Handler types and per-queue options."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import KW_ONLY, dataclass
+from datetime import timedelta
+from fnmatch import fnmatchcase
+from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
+
+from ...errors import InvalidArgument
+from ._async_jobs import AsyncBatch, AsyncRunningJob
+from ._jobs import Batch, HeldJob, RunningJob
+
+Handler: TypeAlias = Callable[[RunningJob], object]
+BatchHandler: TypeAlias = Callable[[Batch], object]
+
+MAX_WEIGHT = 1_000_000
+
+H = TypeVar("H", covariant=True)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Options:
+    weight: float = 1
+    """The queue's relative share of the worker while several queues have ready jobs."""
+    limit: int | None = None
+    """The maximum number of concurrent calls of this handler, within the worker's concurrency."""
+    timeout: timedelta | None = None
+    """The time limit for one handler call, after which the job is retried.
+
+    A coroutine is cancelled and a child process is killed. A thread cannot be interrupted:
+    `job.lost` is set, and a second later it stops counting against `limit` and `concurrency`.
+    """
+    dead_letter_on: tuple[type[BaseException], ...] = ()
+    """Exception types that dead-letter the job instead of retrying it."""
+
+    def __post_init__(self) -> None:
+        if not (0 < self.weight <= MAX_WEIGHT):
+            raise InvalidArgument(
+                f"weight must be greater than 0 and at most {MAX_WEIGHT:,}, not {self.weight}"
+            )
+        if self.limit is not None and self.limit < 1:
+            raise InvalidArgument(f"limit must be at least 1, not {self.limit}")
+        if self.timeout is not None:
+            if not isinstance(self.timeout, timedelta):
+                raise TypeError(f"timeout must be timedelta, not {type(self.timeout).__name__}")
+            if self.timeout <= timedelta(0):
+                raise InvalidArgument(
+                    f"timeout must be positive, not {self.timeout.total_seconds():g} s"
+                )
+        if not isinstance(self.dead_letter_on, tuple):
+            raise TypeError(
+                f"dead_letter_on must be a tuple, not {type(self.dead_letter_on).__name__}"
+            )
+        for kind in self.dead_letter_on:
+            if not (isinstance(kind, type) and issubclass(kind, BaseException)):
+                raise TypeError(f"dead_letter_on must contain exception types, not {kind!r}")
+
+    def _for_job(self, job: HeldJob) -> _Options:  # noqa: ARG002
+        """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
+        return self
+
+    def _result_for_none(self, job: HeldJob) -> object:  # noqa: ARG002
+        """Return the result to store if the handler returns None."""
+        return None
+
+
+@dataclass(frozen=True, slots=True)
+class Consumer(_Options, Generic[H]):
+    """A handler that receives one job per call, and its options."""
+
+    handler: H
+    size: ClassVar[int] = 1
+    by_group: ClassVar[bool] = False
+
+
+@dataclass(frozen=True, slots=True)
+class BatchConsumer(_Options, Generic[H]):
+    """A handler that receives a `Batch` of 1 to `size` ready jobs per call, and its options.
+
+    The handler returns None to ack every job, or a list with one element per job. An element is the
+    job's result, or an exception that is treated as if it had been raised for that job. An
+    exception that the handler raises applies to the whole batch, so one bad job can cause the
+    others to be dead-lettered.
+    """
+
+    handler: H
+    _: KW_ONLY
+    size: int = 100
+    """The maximum batch size. A batch counts as one call against the worker's concurrency."""
+    by_group: bool = False
+    """If true, each batch holds consecutive jobs of one group, as returned by `claim_group`."""
+
+    def __post_init__(self) -> None:
+        _Options.__post_init__(self)
+        if self.size < 1:
+            raise InvalidArgument(f"size must be at least 1, not {self.size}")
+
+
+Handlers: TypeAlias = Mapping[str, Handler | Consumer[Handler] | BatchConsumer[BatchHandler]]
+"""The handlers of a `Worker`, by queue name or pattern."""
+AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
+AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
+AsyncHandlers: TypeAlias = Mapping[
+    str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
+]
+"""The handlers of an `AsyncWorker`, by queue name or pattern."""
+AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
+
+
+def is_pattern(name: str) -> bool:
+    """Return whether `name` stands for all queues that match it."""
+    return "*" in name
+
+
+class Consumers(dict[str, AnyConsumer]):
+    """Consumers by name or pattern. A queue without its own gets the first pattern that matches."""
+
+    def __missing__(self, queue: str) -> AnyConsumer:
+        for name, consumer in self.items():
+            if is_pattern(name) and fnmatchcase(queue, name):
+                return consumer
+        raise KeyError(queue)
+
+
+def consumers(handlers: Mapping[str, object]) -> Consumers:
+    """Return each queue's consumer, giving bare handlers the default options."""
+    found: dict[str, AnyConsumer] = {
+        queue: one if isinstance(one, Consumer | BatchConsumer) else Consumer(one)
+        for queue, one in handlers.items()
+    }
+    for queue, consumer in found.items():
+        if not isinstance(queue, str):
+            raise TypeError(f"a queue name must be str, not {type(queue).__name__}")
+        if is_pattern(queue) and not re.fullmatch(r"[A-Za-z0-9_.:/*-]+", queue):
+            raise InvalidArgument(
+                f"queue pattern {queue!r} may contain only *, ASCII letters, digits and _ - . : /"
+            )
+        if not callable(consumer.handler):
+            raise TypeError(
+                f"the handler for queue {queue} must be callable,"
+                f" not {type(consumer.handler).__name__}"
+            )
+    return Consumers(found)
+
+
+def is_coroutine_function(handler: object) -> bool:
+    """Return whether `handler` or its `__call__` method is a coroutine function."""
+    call = getattr(type(handler), "__call__", None)  # noqa: B004
+    return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(call)
+
+
+def reject_coroutines(consumers: Mapping[str, AnyConsumer]) -> None:
+    """Raise TypeError for a coroutine handler, which a thread would never await."""
+    for queue, consumer in consumers.items():
+        if is_coroutine_function(consumer.handler):
+            raise TypeError(f"the handler for queue {queue} is async and requires an AsyncWorker")

@@ -1,0 +1,81 @@
+"""Manages Django's connections around a handler call, as Django does around a request.
+
+Django keeps one connection per thread and never reopens a broken one by itself. This module does
+not import Django, and does nothing unless the application has imported and configured it.
+"""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from .._runtime._log import log
+
+
+def call(function: Callable[..., Any], *arguments: object) -> Any:
+    """Call a function, and close this thread's broken and expired connections before and after."""
+    _for_each_connection(_refresh)
+    try:
+        return function(*arguments)
+    finally:
+        _for_each_connection(_refresh)
+
+
+async def call_async(
+    function: Callable[..., Any], *arguments: object, returned: Callable[[], None] = lambda: None
+) -> Any:
+    """Call a function and await its result. Its ORM calls get their own thread and connections.
+
+    `returned` is called when the function ends, before closing its connections yields to the loop.
+    """
+    if _connections() is None:
+        try:
+            result = function(*arguments)
+            return await result if inspect.isawaitable(result) else result
+        finally:
+            returned()
+    # Django has imported this module. In its default thread, which is shared, one handler would
+    # close the connection that another is using.
+    asgiref = sys.modules["asgiref.sync"]
+    errors = []
+    async with asgiref.ThreadSensitiveContext():
+        try:
+            result = function(*arguments)
+            result = await result if inspect.isawaitable(result) else result
+        except BaseException as error:
+            # In a finally clause, asgiref would inspect the exception and extend its traceback.
+            errors.append(error)
+        returned()
+        await asgiref.sync_to_async(close_connections)()
+    if errors:
+        raise errors.pop()
+    return result
+
+
+def close_connections() -> None:
+    """Close the connections of this thread, which is about to end."""
+    _for_each_connection(lambda connection: connection.close())
+
+
+def _refresh(connection: Any) -> None:
+    connection.queries_log.clear()
+    connection.close_if_unusable_or_obsolete()
+
+
+def _connections() -> Any:
+    # The attribute is missing while another thread is importing the module.
+    found = getattr(sys.modules.get("django.db"), "connections", None)
+    return found if found is not None and sys.modules["django.conf"].settings.configured else None
+
+
+def _for_each_connection(action: Callable[[Any], None]) -> None:
+    if (connections := _connections()) is None:
+        return
+    # A failure here must not replace the handler's result or exception.
+    try:
+        for connection in connections.all(initialized_only=True):
+            action(connection)
+    except Exception as error:
+        log.warning("could not close Django's connections: %s", error)

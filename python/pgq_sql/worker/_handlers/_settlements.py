@@ -1,0 +1,170 @@
+"""Converts a handler's return value or exception into settlements."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Literal, TypeAlias
+
+from ...models import Unreadable
+from .._durations import checked_delay
+from ._consumers import AnyConsumer, BatchConsumer
+from ._error_text import error_text, reason_text, type_name
+from ._jobs import HeldJob
+
+Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
+
+ACKED_WITHOUT_RESULT = "acked without result"
+NOT_COMMITTED = "the handler's ack was not committed"
+
+
+class Retry(Exception):
+    """Raise in a handler to retry the job after `delay`, or after its backoff by default."""
+
+    def __init__(self, delay: timedelta | None = None, reason: str = "retry") -> None:
+        super().__init__(reason)
+        self.delay = None if delay is None else checked_delay(delay)
+
+
+class DeadLetter(Exception):
+    """Raise in a handler to dead-letter the job without further attempts."""
+
+    def __init__(self, reason: str = "failed") -> None:
+        super().__init__(reason)
+
+
+class Snooze(Exception):
+    """Raise in a handler to run the job again after `delay` without using an attempt."""
+
+    def __init__(self, delay: timedelta) -> None:
+        super().__init__(f"snoozed for {delay}")
+        self.delay = checked_delay(delay)
+
+
+class AbandonLease(Exception):
+    """Raise in a handler to leave the job unsettled until its lease expires, as after a crash."""
+
+
+@dataclass(slots=True, eq=False)
+class Settlement:
+    """The call that ends a claim, and the database's response to it."""
+
+    job: HeldJob
+    verb: Verb
+    error: str | None = None
+    delay: timedelta | None = None
+    result: object = None
+    response: str | None = None
+    in_doubt: bool = False
+    """True if it was sent without a response, so that it may have been committed."""
+    rejections: int = 0
+
+    @property
+    def resent(self) -> bool:
+        """Whether a missing job means that an earlier call settled it, and not its handler."""
+        return self.in_doubt and not self.job._transaction.committing
+
+    @property
+    def headline(self) -> str:
+        """The first line of the error."""
+        return (self.error or "").partition("\n")[0]
+
+
+def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:
+    """Return the settlements for a handler that returned `result`."""
+    if not isinstance(consumer, BatchConsumer):
+        return [_from_value(consumer, jobs[0], result)]
+    if result is None:
+        return [_acked(job, None) for job in jobs]
+    if not isinstance(result, list | tuple) or len(result) != len(jobs):
+        found = len(result) if isinstance(result, list) else type(result).__name__
+        error = TypeError(f"a batch handler must return None or {len(jobs)} results, not {found}")
+        return from_exception(consumer, jobs, error)
+    return [_from_value(consumer, job, one) for job, one in zip(jobs, result, strict=True)]
+
+
+def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settlement:
+    if result is None:
+        return _acked(job, consumer._result_for_none(job))
+    if isinstance(result, BaseException):
+        return _classify_safely(consumer, job, result)
+    if isinstance(result, type) or inspect.isgenerator(result) or inspect.isawaitable(result):
+        # The work was not done: the handler lacks a `raise` or an `await`, or is a generator.
+        found = result.__name__ if isinstance(result, type) else type(result).__name__
+        return _classify_safely(
+            consumer, job, TypeError(f"the handler returned {found}, which is not a valid result")
+        )
+    return _acked(job, result)
+
+
+def from_exception(
+    consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
+) -> list[Settlement]:
+    """Return the settlements for a handler that raised `error`."""
+    return [_classify_safely(consumer, job, error) for job in jobs]
+
+
+def from_unreadable(job: HeldJob) -> Settlement | None:
+    """Return a retry if the job's payload or headers could not be decoded, otherwise None."""
+    if Unreadable not in (type(job.payload), type(job.headers)):
+        return None
+    name = "payload" if type(job.payload) is Unreadable else "headers"
+    error = error_text(getattr(job, name).error)
+    return Settlement(job, "retry", f"cannot decode the {name}\n{error}")
+
+
+def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
+    """Return the settlement for a handler that exceeded its timeout."""
+    timeout = consumer._for_job(job).timeout
+    assert timeout is not None
+    seconds = timeout.total_seconds()
+    return _classify_safely(
+        consumer, job, TimeoutError(f"the handler timed out after {seconds:g} s")
+    )
+
+
+def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
+    """Return settlements that release the jobs without using an attempt."""
+    return [Settlement(job, "release") for job in jobs]
+
+
+def left_to_expire(jobs: Iterable[HeldJob], reason: str) -> list[Settlement]:
+    """Return settlements that stop the renewal of the leases and send nothing."""
+    return [Settlement(job, "abandon", reason) for job in jobs]
+
+
+def _acked(job: HeldJob, result: object) -> Settlement:
+    if job._transaction.committing and not job._transaction.committed:
+        # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
+        return Settlement(job, "retry", NOT_COMMITTED)
+    return Settlement(job, "ack", result=None if job._transaction.committed else result)
+
+
+def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    try:
+        return _classify(consumer, job, error)
+    except BaseException as secondary:
+        # Any attribute of a user-defined exception can itself raise.
+        return Settlement(
+            job, "retry", f"{type_name(error)} (inspecting it raised {type_name(secondary)})"
+        )
+
+
+def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    if job._transaction.committed:
+        return Settlement(job, "ack", error=error_text(error))
+    match error:
+        case Retry():
+            delay = None if error.delay is None else checked_delay(error.delay)
+            return Settlement(job, "retry", reason_text(error), delay)
+        case DeadLetter():
+            return Settlement(job, "dead_letter", reason_text(error))
+        case Snooze():
+            return Settlement(job, "release", delay=checked_delay(error.delay))
+        case AbandonLease():
+            return Settlement(job, "abandon", "the handler abandoned its lease")
+    fatal = consumer._for_job(job).dead_letter_on
+    verb: Verb = "dead_letter" if isinstance(error, fatal) else "retry"
+    return Settlement(job, verb, error_text(error))

@@ -1,0 +1,125 @@
+"""The state and checks behind `job.transaction()`, shared by sync and async jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, NamedTuple, TypeVar
+
+import psycopg
+from psycopg.pq import TransactionStatus
+
+from ..._db._conninfo import AnyConnection
+from ..._db._socket_abort import AbortableConnection
+from ...errors import Closed, InvalidState, LeaseLost
+from .._runtime._call_timeout import Call, CallTimeout
+from .._runtime._outage import UNREACHABLE
+
+if TYPE_CHECKING:
+    from ._jobs import HeldJob
+
+ClientT = TypeVar("ClientT")
+
+
+class WorkerContext(NamedTuple, Generic[ClientT]):
+    """The parts of a worker that a job needs for its own database calls."""
+
+    client: ClientT
+    call_timeout: CallTimeout
+
+
+def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[ClientT]:
+    """Return `context`, or raise Closed if the job was not claimed by a worker."""
+    if context is None:
+        raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
+    return context
+
+
+@dataclass(slots=True, eq=False)
+class TransactionState:
+    """The progress of the handler's transaction that acks a job."""
+
+    setup: ClassVar[bytes] = b""
+    """A statement to run before the transaction locks the job's row."""
+    abortable: AbortableConnection | None = None
+    conn: Any = None
+    """The transaction's connection while it is open."""
+    committing: bool = False
+    """The ack may have been committed, so a missing job does not imply a lost lease."""
+    committed: bool = False
+    """The ack is known to have been committed."""
+    keep_done: timedelta | None = None
+    """The argument of `keep_for`, which applies to any ack of this attempt."""
+
+
+@contextmanager
+def committing(states: Collection[TransactionState]) -> Iterator[None]:
+    """Record in `states` the progress of the ack and commit that run inside this context."""
+    for state in states:
+        state.committing = True
+    try:
+        yield
+    except BaseException as error:
+        # After a connection error the commit may have succeeded. If it did, the worker's settlement
+        # returns `gone`.
+        if not isinstance(error, UNREACHABLE):
+            for state in states:
+                state.committing = False
+        raise
+    for state in states:
+        state.committed = True
+
+
+@contextmanager
+def abortable(
+    jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout
+) -> Iterator[Call]:
+    """Register the jobs' transaction, so that the worker can abort it if the handler times out."""
+    if any(job._transaction.abortable is not None for job in jobs):
+        # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
+        raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
+    with call_timeout.guard(conn) as call:
+        for job in jobs:
+            job._transaction.abortable, job._transaction.conn = call.abortable, conn
+        try:
+            # Check after registering, so that a concurrent timeout is either seen here or finds the
+            # connection to abort.
+            if lost := next((job for job in jobs if job.lost), None):
+                raise _lease_lost(lost, "job.lost was set before the transaction began.")
+            yield call
+        finally:
+            for job in jobs:
+                job._transaction.abortable = job._transaction.conn = None
+
+
+@contextmanager
+def handler_block(call: Call, conn: AnyConnection) -> Iterator[None]:
+    """Suspend the call timeout for the handler's block, which must not end the transaction."""
+    call.pause()
+    try:
+        yield
+    except psycopg.Rollback as error:
+        # psycopg would suppress Rollback, and the handler would continue as if it had committed.
+        raise InvalidState(
+            "the transaction was rolled back", hint="Raise Retry to roll back and retry the job."
+        ) from error
+    finally:
+        call.restart()
+    if conn.info.transaction_status == TransactionStatus.IDLE:
+        raise InvalidState(
+            "the handler ended the job's transaction",
+            hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
+        )
+
+
+def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:
+    """Raise LeaseLost, which rolls the transaction back, unless every job was acked."""
+    for job, outcome in zip(jobs, outcomes, strict=True):
+        if outcome != "acked":
+            raise _lease_lost(job, "The lease ended during the transaction, which must roll back.")
+
+
+def _lease_lost(job: HeldJob, hint: str) -> LeaseLost:
+    return LeaseLost("the lease is lost", detail=f"job {job.job_id}, token {job.token}", hint=hint)

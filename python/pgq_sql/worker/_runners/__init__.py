@@ -1,0 +1,1 @@
+"""The runner interface, and the runners that call handlers in this process."""

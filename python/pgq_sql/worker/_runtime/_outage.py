@@ -1,0 +1,87 @@
+"""Backoff and logging during database outages."""
+
+from __future__ import annotations
+
+import logging
+import random
+import threading
+import time
+
+import psycopg
+
+from ...errors import PgqError
+from ._timings import TIMINGS, Timings
+from ._watchdog import Watchdog
+
+UNREACHABLE = (psycopg.OperationalError, psycopg.InterfaceError)
+"""Connection errors, after which the same call may succeed later."""
+
+CAUSE_WINDOW = 300.0
+MAX_CAUSES = 8
+"""An outage logs at most this many causes, each once, within `CAUSE_WINDOW` seconds."""
+
+
+def jittered(seconds: float) -> float:
+    """Vary a delay by up to 25 %, so that workers do not act in lockstep."""
+    return seconds * random.uniform(0.75, 1.25)  # noqa: S311
+
+
+def one_line(error: BaseException) -> str:
+    """Format an exception as a single log line."""
+    details = (error.detail, error.hint) if isinstance(error, PgqError) else ()
+    detail = f" ({'; '.join(filter(None, details))})" if any(details) else ""
+    return " ".join(f"{type(error).__name__}: {error}{detail}".split())
+
+
+class Outage:
+    """Tracks the failures of a worker's components, and logs an outage's causes and its end.
+
+    Failures are ignored while the watchdog is aborting, because the worker causes them itself.
+    """
+
+    def __init__(
+        self, log: logging.Logger, watchdog: Watchdog | None = None, timings: Timings = TIMINGS
+    ) -> None:
+        self._log = log
+        self._watchdog = watchdog
+        self._timings = timings
+        self._lock = threading.Lock()
+        self._failures: dict[str, int] = {}
+        self._since = 0.0
+        self._cause: str | None = None
+        self._logged_at: dict[str, float] = {}
+
+    @property
+    def cause(self) -> str | None:
+        """The most recent error of the current outage, or None if there is no outage."""
+        return self._cause
+
+    def failed(self, component: str, error: BaseException) -> float:
+        """Record a failure and return the number of seconds to wait before retrying."""
+        if self._watchdog is not None and self._watchdog.aborting:
+            return self._timings.first_backoff
+        now, cause = time.monotonic(), one_line(error)
+        with self._lock:
+            recent = {old: at for old, at in self._logged_at.items() if now - at < CAUSE_WINDOW}
+            if not self._failures:
+                self._since, self._logged_at = now, {cause: now}
+                self._log.warning("database unavailable, retrying: %s", cause)
+            elif cause not in recent and len(recent) < MAX_CAUSES:
+                self._logged_at = recent | {cause: now}
+                self._log.warning("database still unavailable: %s", cause)
+            else:
+                self._log.debug("%s: %s", component, cause)
+            self._cause = cause
+            failures = self._failures[component] = self._failures.get(component, 0) + 1
+        pause = self._timings.first_backoff * 2 ** (min(failures, 10) - 1)
+        return jittered(min(pause, self._timings.max_backoff))
+
+    def recovered(self, component: str) -> None:
+        """Record a successful call. The outage ends when every component has recovered."""
+        if not self._failures:
+            return
+        with self._lock:
+            if self._failures.pop(component, None) is not None and not self._failures:
+                self._cause = None
+                seconds = time.monotonic() - self._since
+                self._log.info("database available again after %.1f s", seconds)
