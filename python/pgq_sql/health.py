@@ -15,7 +15,7 @@ from weakref import WeakSet
 
 from .errors import InvalidArgument
 from .worker import AsyncWorker, Worker
-from .worker._runtime._log import log
+from .worker._internal import log
 
 __all__ = ["serve_health"]
 

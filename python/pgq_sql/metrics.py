@@ -17,8 +17,7 @@ from prometheus_client.registry import Collector
 
 from . import AsyncWorker, Client, PgqError, QueueState, Shard, Worker
 from .client._views import all_stats
-from .worker._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
-from .worker._runtime._outage import Outage
+from .worker._internal import HandlerT, Outage, Work, jobs_of, wrap_handler
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
 OUTCOMES = ("acked", "retried", "dead", "released", "lost")

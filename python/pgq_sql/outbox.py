@@ -17,8 +17,7 @@ from .client import Client
 from .client._internal import database_of, for_worker
 from .errors import InvalidArgument, PayloadTooLarge, UnknownOption, translated
 from .worker import Batch, BatchConsumer, DeadLetter, Report, Retry, RunningJob, Worker
-from .worker._process._json import passing_json_through
-from .worker._runtime._encoded import Encoded
+from .worker._internal import Encoded, passing_json_through
 
 __all__ = ["Forwarder"]
 

@@ -32,7 +32,7 @@ from . import AbandonLease, AsyncClient, Client, DeadLetter, Job, Retry, Snooze
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._task_names import shown_task
 from .client._internal import Row
-from .worker._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
+from .worker._internal import HandlerT, Work, jobs_of, wrap_handler
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
 SENDS = {

@@ -12,10 +12,8 @@ from typing import Any, NoReturn
 import typer
 
 from ..client import AsyncClient, Client
-from ..worker import AsyncWorker, Worker
-from ..worker._database._schedules import Schedule
-from ..worker._handlers._consumers import BatchConsumer, Consumer, is_coroutine_function
-from ..worker._task_registry import TaskRegistry
+from ..worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
+from ..worker._internal import TaskRegistry, is_coroutine_function
 from ._base import FAILED, fail
 from ._output import single_line
 

@@ -15,7 +15,7 @@ from ..client import AsyncClient, Client
 from ..errors import InvalidArgument
 from ..health import serve_health
 from ..worker import AsyncWorker, Schedule, Worker
-from ..worker._task_registry import TaskRegistry
+from ..worker._internal import TaskRegistry
 from ._base import FAILED, AsJson, Dsn, Schema, check_dsn, fail
 from ._handlers import (
     CLIENT,

@@ -13,8 +13,7 @@ from functools import cache, partial
 
 from .._db import _fork
 from ..worker import Lost, Snooze
-from ..worker._handlers import _django
-from ..worker._runners._coroutines import in_thread
+from ..worker._internal import _django, in_thread
 
 LOST_CHECK_INTERVAL = 0.05
 

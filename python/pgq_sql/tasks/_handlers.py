@@ -16,10 +16,7 @@ from .._db._json import NULL
 from .._task_names import task_name
 from ..errors import InvalidArgument, InvalidState
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._handlers._consumers import _Options, is_coroutine_function
-from ..worker._handlers._jobs import HeldJob
-from ..worker._runtime._encoded import decoded
-from ..worker._runtime._log import log_job
+from ..worker._internal import HeldJob, _Options, decoded, is_coroutine_function, log_job
 from ._bridge import run_in_loop, run_in_thread
 from ._clients import Clients
 from ._options import HEADER

@@ -13,7 +13,7 @@ from ..client import AsyncClient, Client
 from ..errors import InvalidArgument
 from ..words import Misfire, Overlap
 from ..worker import AsyncWorker, Consumer, Schedule, Worker
-from ..worker._task_registry import TaskRegistry
+from ..worker._internal import TaskRegistry
 from ._clients import Clients
 from ._handlers import AnyTask, TaskConsumer, async_handle, handle
 from ._options import JobOptions

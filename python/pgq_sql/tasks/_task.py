@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Self, TypeVar, Unpack, cast
+from typing import Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from ..errors import InvalidArgument, ResultNotKept
@@ -18,12 +18,15 @@ from ._clients import Clients
 from ._codec import Codec
 from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
 
-if TYPE_CHECKING:
-    from ._registry import Tasks
-
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+
+
+class Registry(Protocol):
+    """What a task needs of `Tasks`: its current clients, which `Tasks.bind` replaces."""
+
+    _clients: Clients
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +92,7 @@ class Task(Generic[P, R, T]):
 
     def __init__(
         self,
-        registry: Tasks,
+        registry: Registry,
         name: str,
         consumer: Consumer[Callable[P, R]],
         defaults: Mapping[str, Any],

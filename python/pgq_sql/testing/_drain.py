@@ -4,45 +4,46 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import math
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, nullcontext
 from dataclasses import dataclass
-from functools import partial
 
 from ..client import AsyncClient, Client
 from ..models import Job
-from ..worker import AsyncWorker, Worker
-from ..worker._database._leases import Leases
-from ..worker._database._requests import ClaimRequest
-from ..worker._database._round_trip import RoundTrip
-from ..worker._database._settler import Settler
-from ..worker._dispatch._polling import QueuePoller
-from ..worker._handlers._async_jobs import AsyncBatch, AsyncRunningJob
-from ..worker._handlers._consumers import (
-    AnyConsumer,
-    AsyncHandlers,
-    BatchConsumer,
-    Handlers,
-    is_pattern,
-)
-from ..worker._handlers._jobs import Batch, HeldJob, RunningJob
-from ..worker._handlers._settlements import (
+from ..worker import (
     AbandonLease,
+    AsyncBatch,
+    AsyncHandlers,
+    AsyncRunningJob,
+    AsyncWorker,
+    Batch,
+    BatchConsumer,
     DeadLetter,
+    Handlers,
     Retry,
-    Settlement,
+    RunningJob,
     Snooze,
+    Worker,
+)
+from ..worker._internal import (
+    AnyConsumer,
+    CallTimeout,
+    ClaimRequest,
+    DatabaseAccess,
+    HeldJob,
+    Leases,
+    RoundTrip,
+    Settlement,
+    Settler,
+    TaskRegistry,
+    Watchdog,
     from_exception,
     from_result,
+    is_pattern,
+    job_factory,
+    outcome,
 )
-from ..worker._handlers._transaction import WorkerContext
-from ..worker._outcomes import outcome
-from ..worker._runtime._call_timeout import CallTimeout
-from ..worker._runtime._outage import Outage
-from ..worker._runtime._watchdog import Watchdog
-from ..worker._task_registry import TaskRegistry
 from ._asserts import every_job
 
 log = logging.getLogger("pgq_sql.testing")
@@ -148,9 +149,7 @@ def drain(
             )
     # This worker never runs. It validates the arguments and provides the label for the claims.
     worker = Worker(client, handlers)
-    with closing(
-        _InlineWorker(worker, RunningJob, client, limit, with_scheduled, reraise)
-    ) as inline:
+    with closing(_InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
         while (job := inline.claim()) is not None:
             assert isinstance(job, RunningJob)
             consumer = inline.consumers[job.queue]
@@ -191,7 +190,7 @@ async def async_drain(
         stack.enter_context(worker._client)
         # Connect while the event loop is free to run the callbacks of a pool.
         await asyncio.to_thread(worker._client.check)
-        inline = _InlineWorker(worker, AsyncRunningJob, client, limit, with_scheduled, reraise)
+        inline = _InlineWorker(worker, client, limit, with_scheduled, reraise)
         stack.callback(inline.close)
         while (job := inline.claim()) is not None:
             assert isinstance(job, AsyncRunningJob)
@@ -213,7 +212,6 @@ class _InlineWorker:
     def __init__(
         self,
         worker: Worker | AsyncWorker,
-        job_type: Callable[..., HeldJob],
         transactions: Client | AsyncClient,
         limit: int | None,
         with_scheduled: bool,
@@ -230,18 +228,17 @@ class _InlineWorker:
         self._watchdog = Watchdog()
         timings = worker._options.timings
         call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
-        make_job = partial(job_type, _context=WorkerContext(transactions, call_timeout))
-        self._round_trip = RoundTrip(self._client, worker.worker, make_job, call_timeout)
+        make_job = job_factory(transactions, call_timeout)
+        access = DatabaseAccess(self._client, call_timeout, timings, log)
+        self._round_trip = RoundTrip(access, worker.worker, make_job)
         try:
             self._round_trip.check(self.consumers)
         except BaseException:
             self._watchdog.close(CLOSE_TIMEOUT)
             raise
         # A handler may stop at a breakpoint for longer than its lease.
-        self._leases = Leases(
-            self._client, Outage(log, self._watchdog), self, self._watchdog, call_timeout, timings
-        )
-        self._settler = Settler(self._round_trip, self._leases, log)
+        self._leases = Leases(access, self)
+        self._settler = Settler(access, self._leases)
 
     def claim(self) -> HeldJob | None:
         """Claim the next job to run, or return None if the drain is complete."""
@@ -287,18 +284,18 @@ class _InlineWorker:
 
     expired = overdue = lost
 
-    def _pollers(self) -> Iterator[QueuePoller]:
-        """Yield a poller for each named queue and each queue that matches a pattern."""
+    def _queues(self) -> Iterator[str]:
+        """Yield each named queue and each queue that matches a pattern."""
         for key in self.consumers:
             names = [key]
             if is_pattern(key):
                 names = [one.queue for one in self._client.poll_queues(names)]
-            yield from (QueuePoller(name, math.inf, self.consumers[name]) for name in names)
+            yield from names
 
     def _claim_ready(self) -> ClaimRequest | None:
         """Claim one job from the first queue that has a ready job."""
-        for poller in self._pollers():
-            request = ClaimRequest(poller, n=1, with_due_time=False)
+        for queue in self._queues():
+            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=False)
             self._round_trip.run([], [request])
             if request.jobs:
                 return request
@@ -308,8 +305,8 @@ class _InlineWorker:
         """Promote the scheduled job that is due next, and return whether there was one."""
         waiting = [
             job
-            for poller in self._pollers()
-            for job in every_job(self._client, queue=poller.name, state="scheduled")
+            for queue in self._queues()
+            for job in every_job(self._client, queue=queue, state="scheduled")
         ]
         waiting.sort(key=lambda job: (job.run_at, job.job_id))
         return any(self._client.promote(job.job_id) in {"promoted", "ready"} for job in waiting)

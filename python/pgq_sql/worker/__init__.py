@@ -2,11 +2,11 @@
 
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
-from ._database._schedules import Schedule
-from ._handlers._async_jobs import AsyncBatch, AsyncRunningJob
 from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
-from ._handlers._jobs import Batch, Lost, RunningJob
+from ._handlers._held_job import Lost
+from ._handlers._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 from ._handlers._settlements import AbandonLease, DeadLetter, Retry, Snooze
+from ._options import Schedule
 from ._status import Health, Report
 from ._worker import CONNECTIONS, DRAIN_TIMEOUT, POLL_INTERVAL, AsyncWorker, Worker
 

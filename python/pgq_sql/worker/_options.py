@@ -1,14 +1,53 @@
-"""A worker's options and their validation."""
+"""A worker's options, including the schedules that it declares, and their validation."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import timedelta
+from typing import Any, Self
 
 from .._db._conninfo import with_defaults
 from ..errors import InvalidArgument
-from ._database._schedules import Schedule
+from ..words import Backoff, Misfire, Overlap
 from ._runtime._timings import Timings
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    """A schedule for a worker to create or update at start-up. See `Client.schedule`."""
+
+    name: str
+    queue: str
+    _: KW_ONLY
+    cron: str | None = None
+    """Five fields (minute, hour, day of month, month, day of week) or a macro such as @daily."""
+    every: timedelta | None = None
+    """A fixed interval, counted from 1970-01-01 UTC. Use either this or `cron`."""
+    payload: object = field(default_factory=dict)
+    timezone: str | None = None
+    """The time zone for `cron`, such as 'Europe/Berlin'. The default is UTC."""
+    misfire: Misfire | None = None
+    """Which missed ticks to run: the latest ('one', the default), 'all', or none ('skip')."""
+    misfire_window: timedelta | None = None
+    """Ticks that are overdue by more than this are skipped."""
+    overlap: Overlap | None = None
+    """'skip' omits a tick while the previous job is unfinished. The default is 'allow'."""
+    priority: int | None = None
+    max_attempts: int | None = None
+    visibility_timeout: timedelta | None = None
+    expires_in: timedelta | None = None
+    retry_backoff: Backoff | None = None
+    retry_factor: float | None = None
+    retry_delay: timedelta | None = None
+    retry_max_delay: timedelta | None = None
+    retry_jitter: tuple[float, float] | None = None
+    group_key: str | None = None
+    dedup_key: str | None = None
+    headers: Mapping[str, object] | None = None
+    keep_done: timedelta | None = None
+    max_run_time: timedelta | None = None
+    options: Mapping[str, object] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +66,12 @@ class Options:
     max_jobs_per_process: int | None
     find_shard: bool
     timings: Timings
+
+    @classmethod
+    def select(cls, arguments: Mapping[str, Any], timings: Timings) -> Self:
+        """Return the options that are among the arguments of a worker's constructor."""
+        values = {**arguments, "schedules": tuple(arguments["schedules"]), "timings": timings}
+        return cls(**{one.name: values[one.name] for one in fields(cls)})
 
     @property
     def slots(self) -> int:

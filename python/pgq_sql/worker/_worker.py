@@ -13,33 +13,30 @@ from contextlib import closing, nullcontext
 from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
-from ._database._schedules import Schedule
+from ._database._access import DatabaseAccess
 from ._database._shard import find_placement
 from ._dispatch._dispatcher import Dispatcher
-from ._handlers._async_jobs import AsyncBatch, AsyncRunningJob
 from ._handlers._consumers import AsyncHandlers, Handlers, consumers, reject_coroutines
-from ._handlers._jobs import Batch, HeldJob, RunningJob
-from ._handlers._transaction import WorkerContext
-from ._options import Options
+from ._handlers._jobs import job_factory
+from ._options import Options, Schedule
 from ._process._application import Application, HasApplication
-from ._process._json import passing_json_through
 from ._process._runner import ProcessRunner
-from ._runners._call import Runner, RunnerEvents, Unit
+from ._runners._call import Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
 from ._runners._threads import ThreadRunner
 from ._runtime._call_timeout import CallTimeout
+from ._runtime._encoded import passing_json_through
 from ._runtime._log import log
 from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
-from ._runtime._watchdog import Watchdog
+from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
 from ._status import Health, Report
-from ._wakeup import SIGNAL_CHECK_INTERVAL
 
 C = TypeVar("C", Client, AsyncClient)
 
@@ -55,11 +52,7 @@ class _Worker(HasApplication):
     _timings = TIMINGS
 
     def __init__(
-        self,
-        client: Client,
-        handlers: Mapping[str, object],
-        worker: str | None,
-        options: Options,
+        self, client: Client, handlers: Mapping[str, object], worker: str | None, options: Options
     ) -> None:
         if not isinstance(client, Client):
             raise TypeError(f"client must be a Client, not {type(client).__name__}")
@@ -117,16 +110,15 @@ class _Worker(HasApplication):
             )
         if found is None:
             return client, options
-        on_shard = with_database(client, database_of(client).for_shard(found.shard))
-        return on_shard, replace(options, schedules=found.schedules)
+        shard, schedules = found
+        on_shard = with_database(client, database_of(client).for_shard(shard))
+        return on_shard, replace(options, schedules=schedules)
 
     def _start(
         self,
         client: Client | AsyncClient,
         options: Options,
         start_runner: Callable[[RunnerEvents], Runner],
-        job_type: Callable[..., HeldJob],
-        batch_type: Callable[[Iterable[Any]], Unit],
         transactions: Client | AsyncClient,
     ) -> Dispatcher:
         with self._lock:
@@ -148,28 +140,20 @@ class _Worker(HasApplication):
             if self._options.processes:
                 self._own_client = passing_json_through(self._own_client)
             self._dispatcher = Dispatcher(
-                self._own_client,
+                DatabaseAccess(self._own_client, call_timeout, options.timings),
                 self._consumers,
                 start_runner,
-                partial(job_type, _context=WorkerContext(transactions, call_timeout)),
-                batch_type,
+                job_factory(transactions, call_timeout),
                 self._counts,
                 worker=self.worker,
                 options=options,
-                watchdog=watchdog,
-                call_timeout=call_timeout,
                 connect_listener=self._connect_listener if self._options.listen else None,
             )
             if self._stopping:
                 self._dispatcher.stop(self._aborting)
             queues = ", ".join(self._consumers)
-            log.info(
-                "worker %s: queues %s; %s %d",
-                self.worker,
-                queues,
-                "processes" if self._options.processes else "concurrency",
-                self._options.slots,
-            )
+            unit = "processes" if options.processes else "concurrency"
+            log.info("worker %s: queues %s; %s %d", self.worker, queues, unit, options.slots)
             return self._dispatcher
 
     def _fail(self, error: Exception) -> None:
@@ -242,25 +226,7 @@ class Worker(_Worker):
         max_jobs_per_process: int | None = None,
         find_shard: bool = False,
     ) -> None:
-        super().__init__(
-            client,
-            handlers,
-            worker,
-            Options(
-                concurrency=concurrency,
-                prefetch=prefetch,
-                max_abandoned=max_abandoned,
-                poll_interval=poll_interval,
-                drain_timeout=drain_timeout,
-                listen=listen,
-                listener_dsn=listener_dsn,
-                schedules=tuple(schedules),
-                processes=processes,
-                max_jobs_per_process=max_jobs_per_process,
-                find_shard=find_shard,
-                timings=self._timings,
-            ),
-        )
+        super().__init__(client, handlers, worker, Options.select(locals(), self._timings))
         reject_coroutines(self._consumers)
         self._application = Application(client, self._consumers)
 
@@ -277,14 +243,8 @@ class Worker(_Worker):
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
             transactions = for_handlers(client, self._options.concurrency, self.worker)
-            dispatcher = self._start(
-                client,
-                options,
-                partial(ThreadRunner, self._options.concurrency, self._consumers),
-                RunningJob,
-                Batch,
-                transactions,
-            )
+            threads = partial(ThreadRunner, options.concurrency)
+            dispatcher = self._start(client, options, threads, transactions)
             try:
                 dispatcher.run(until_idle)
             finally:
@@ -325,23 +285,7 @@ class AsyncWorker(_Worker):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")
         self._async_client = client
         super().__init__(
-            blocking_client(client),
-            handlers,
-            worker,
-            Options(
-                concurrency=concurrency,
-                prefetch=prefetch,
-                max_abandoned=max_abandoned,
-                poll_interval=poll_interval,
-                drain_timeout=drain_timeout,
-                listen=listen,
-                listener_dsn=listener_dsn,
-                schedules=tuple(schedules),
-                processes=processes,
-                max_jobs_per_process=max_jobs_per_process,
-                find_shard=find_shard,
-                timings=self._timings,
-            ),
+            blocking_client(client), handlers, worker, Options.select(locals(), self._timings)
         )
         self._application = Application(client, self._consumers)
 
@@ -351,7 +295,7 @@ class AsyncWorker(_Worker):
         Cancelling this coroutine has the effect of `stop(now=True)`. See `Worker.run` for `signals`
         and `until_idle`.
         """
-        tasks = AsyncRunner(self._options.concurrency, self._consumers)
+        tasks = AsyncRunner(self._options.concurrency)
 
         def on_signal() -> None:
             self._on_signal()
@@ -359,7 +303,7 @@ class AsyncWorker(_Worker):
                 tasks.interrupt()
 
         with handle_signals(on_signal) if signals else nullcontext():
-            # The constructor may have run outside this loop, which must run a pool's callbacks.
+            # A pool's callbacks must run in this loop. The constructor may have run outside it.
             self._client = blocking_client(self._async_client)
             client, options = self._async_client, self._options
             if options.find_shard:
@@ -369,9 +313,7 @@ class AsyncWorker(_Worker):
                     self.stop(now=True)
                     raise
             transactions = for_handlers(client, self._options.concurrency, self.worker)
-            dispatcher = self._start(
-                client, options, tasks.start, AsyncRunningJob, AsyncBatch, transactions
-            )
+            dispatcher = self._start(client, options, tasks.start, transactions)
             running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")
             try:
                 await self._wait_for_dispatcher(running)

@@ -63,8 +63,8 @@ def test_listens_once_probe_succeeds(client, conn, database, elsewhere, monkeypa
         wait_until(lambda: messages(caplog.records, logging.WARNING), WAIT_TIMEOUT)
         worker._options = replace(worker._options, listener_dsn=database)
         # Give the next probe enough time on a loaded machine.
-        listener = worker._dispatcher._listener
-        listener._timings = replace(listener._timings, probe_timeout=WAIT_TIMEOUT)
+        access = worker._dispatcher._access
+        access.timings = replace(access.timings, probe_timeout=WAIT_TIMEOUT)
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
         client.enqueue("q")
         record.wait(1)

@@ -81,7 +81,7 @@ def test_empty_queues_share_a_poll(client, monkeypatch):
     claims, polls, run = Counter(), [], RoundTrip.run
 
     def count(self, settlements, requests, timeout):
-        claims.update(one.poller.name for one in requests if one.n)
+        claims.update(one.queue for one in requests if one.n)
         polls.append(sum(not one.n for one in requests))
         run(self, settlements, requests, timeout)
 

@@ -9,7 +9,7 @@ from pgq_sql import Worker
 from pgq_sql.worker._dispatch import _prefetch
 from pgq_sql.worker._dispatch._prefetch import Prefetch
 from pgq_sql.worker._runners._threads import ThreadRunner
-from pgq_sql.worker._wakeup import Bell
+from pgq_sql.worker._runtime._watchdog import Bell
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until
 from support.workers import NEVER, WAIT_TIMEOUT, Record, running, set_timings, states

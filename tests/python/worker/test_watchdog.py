@@ -10,8 +10,7 @@ import pytest
 
 from pgq_sql._db._socket_abort import AbortableConnection
 from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
-from pgq_sql.worker._runtime._watchdog import Watchdog
-from pgq_sql.worker._wakeup import Bell
+from pgq_sql.worker._runtime._watchdog import Bell, Watchdog
 from support.servers import wait_until
 from support.sql import scalar
 from support.workers import WAIT_TIMEOUT

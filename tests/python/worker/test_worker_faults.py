@@ -10,6 +10,7 @@ import pytest
 
 from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connector import Connector
+from pgq_sql.worker._runners._call import UNSETTLED
 from pgq_sql.worker._runtime._call_timeout import CallTimeout
 from pgq_sql.worker._runtime._log import log
 from pgq_sql.worker._runtime._outage import Outage
@@ -103,8 +104,8 @@ class TestLeases:
         with running(worker):
             gate.wait(1)
             assert worker._dispatcher
-            held = worker._dispatcher._calls.unsettled.values()
-            waiting = [job for unit in held for job in unit if job.payload == 2]
+            held = worker._dispatcher._calls.in_state(UNSETTLED)
+            waiting = [job for call in held for job in call.jobs if job.payload == 2]
             steal(client, waiting[0])
             assert waiting[0].lost.wait(WAIT_TIMEOUT)
             gate.open.set()

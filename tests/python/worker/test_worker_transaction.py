@@ -21,6 +21,7 @@ from pgq_sql import (
     RunningJob,
     Worker,
 )
+from pgq_sql.worker._handlers._held_job import NO_ACK
 from support.consumers import EFFECTS, run_async
 from support.sql import scalar
 from support.workers import WAIT_TIMEOUT, messages
@@ -88,7 +89,7 @@ def test_commit_response_lost(client, conn):
         with job.transaction() as mine:
             mine.execute(WRITE)
         # Make the worker forget that the commit succeeded.
-        job._transaction.committed = job._transaction.committing = False
+        job._transaction.ack = NO_ACK
         raise psycopg.OperationalError("the connection was lost")
 
     report = Worker(client, {"q": handle}).run(until_idle=True)

@@ -19,8 +19,7 @@ import psycopg
 
 from ...client import Client
 from ...errors import JobNotFound, PgqError
-from ...worker import Worker
-from ...worker._handlers._jobs import RunningJob
+from ...worker import RunningJob, Worker
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
 MAILS, WEBHOOKS, IMAGES, REPORTS = "demo-mails", "demo-webhooks", "demo-images", "demo-reports"

@@ -20,8 +20,7 @@ from typing import Any
 from ...client import Client
 from ...client._internal import database_of
 from ...errors import PgqError
-from ...worker import Report, Worker
-from ...worker._handlers._jobs import RunningJob
+from ...worker import Report, RunningJob, Worker
 
 QUEUE = "demo"
 BATCH = 200

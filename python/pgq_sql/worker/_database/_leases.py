@@ -10,15 +10,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Protocol
 
-from ...client import Client
-from ...client._internal import database_of, read_committed
+from ...client._internal import read_committed
 from ...models import Extension
-from .._handlers._jobs import HeldJob, ids_and_tokens
-from .._runtime._call_timeout import CallTimeout, NoResponse
+from .._handlers._held_job import NO_ACK, HeldJob, ids_and_tokens
+from .._runtime._call_timeout import NoResponse
 from .._runtime._log import log
-from .._runtime._outage import Outage
-from .._runtime._timings import Timings
-from .._runtime._watchdog import Watchdog
+from ._access import DatabaseAccess
 
 RENEW_AFTER = 1 / 3
 """The fraction of a lease after which it is renewed. It leaves time for two failed attempts."""
@@ -36,8 +33,9 @@ class Lease:
     until: datetime
     """The end of the lease on the database's clock."""
     final: bool = False
-    """A renewal did not move the end, so the attempt reaches its `max_run_time` there."""
+    """Whether a renewal left `until` unchanged, which means that `max_run_time` ends there."""
     settling: bool = False
+    """Whether a settlement is being sent, during which the lease is not renewed."""
     finished: bool = False
     """The handler has finished, so the settlement's response decides the outcome."""
 
@@ -50,7 +48,7 @@ class Lease:
         """The time of the next renewal, or infinity if none is possible."""
         if self.final:
             return math.inf
-        if self.settling or self.job._transaction.committing:
+        if self.settling or self.job._transaction.ack is not NO_ACK:
             # The settling transaction has locked the job's row.
             return math.inf
         return self.starts_at + self.length * RENEW_AFTER
@@ -76,26 +74,14 @@ class Leases:
     expiry is never later than the real one.
     """
 
-    def __init__(
-        self,
-        client: Client,
-        outage: Outage,
-        events: LeaseEvents,
-        watchdog: Watchdog,
-        call_timeout: CallTimeout,
-        timings: Timings,
-    ) -> None:
-        self._client = client
-        self._outage = outage
+    def __init__(self, access: DatabaseAccess, events: LeaseEvents) -> None:
+        self._access = access
         self._events = events
-        self._watchdog = watchdog
-        self._call_timeout = call_timeout
-        self._timings = timings
         self._leases: dict[int, Lease] = {}  # by id(job)
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
         self._closed = False
-        watchdog.add(self._check_deadlines)
+        access.watchdog.add(self._check_deadlines)
         self._thread = threading.Thread(target=self._run, name="pgq-leases", daemon=True)
         self._thread.start()
 
@@ -114,7 +100,7 @@ class Leases:
                 self._wakes_at = renew_at
                 self._changed.notify()
             self._schedule_check(shortest)
-        self._watchdog.wake_by(min(sent_at + shortest, self._check_at))
+        self._access.watchdog.wake_by(min(sent_at + shortest, self._check_at))
 
     def suspend_renewal(self, jobs: Iterable[HeldJob]) -> list[bool]:
         """Stop renewing jobs that are being settled, and return whether each is still held.
@@ -142,7 +128,7 @@ class Leases:
     def is_overdue(self, job: HeldJob) -> bool:
         """Return whether the job has reached its `max_run_time` without committing an ack."""
         lease = self._leases.get(id(job))
-        if lease is None or job._transaction.committing:
+        if lease is None or job._transaction.ack is not NO_ACK:
             return False
         return lease.final and lease.expires_at <= time.monotonic()
 
@@ -165,20 +151,16 @@ class Leases:
             try:
                 self._renew(jobs, self._shortest(jobs) * RENEW_AFTER / 2)
             except Exception as error:
-                pause = self._outage.failed("leases", error)
+                pause = self._access.outage.failed("leases", error)
             else:
                 pause = 0.0
-                self._outage.recovered("leases")
+                self._access.outage.recovered("leases")
 
     def _renew(self, jobs: Sequence[HeldJob], timeout: float) -> None:
         sent_at = time.monotonic()
         try:
-            with (
-                database_of(self._client).borrow() as conn,
-                self._call_timeout.guard(conn, timeout),
-                read_committed(conn),
-            ):
-                extensions = self._client.heartbeat_many(*ids_and_tokens(jobs), conn=conn)
+            with self._access.borrow(timeout) as conn, read_committed(conn):
+                extensions = self._access.client.heartbeat_many(*ids_and_tokens(jobs), conn=conn)
         except NoResponse:
             self._renew_by_halves(jobs)
         else:
@@ -187,7 +169,7 @@ class Leases:
     def _renew_by_halves(self, jobs: Sequence[HeldJob]) -> None:
         """Bisect a renewal that timed out, so that one locked row does not block the others."""
         timeout = self._shortest(jobs) * BISECT_TIMEOUT
-        with database_of(self._client).borrow() as conn, self._call_timeout.guard(conn, timeout):
+        with self._access.borrow(timeout) as conn:
             conn.execute("select")  # raises if the cause is an outage and not a lock
         if len(jobs) > 1:
             middle = len(jobs) // 2
@@ -242,7 +224,9 @@ class Leases:
     def _schedule_check(self, length: float) -> None:
         """Check often enough to detect any stall that lets a lease of this length expire."""
         self._check_at = min(self._check_at, time.monotonic() + length * RENEW_AFTER / 2)
-        self._stall_tolerance = min(self._stall_tolerance, max(length / 2, self._timings.min_stall))
+        self._stall_tolerance = min(
+            self._stall_tolerance, max(length / 2, self._access.timings.min_stall)
+        )
 
     def _apply_extensions(
         self, jobs: Sequence[HeldJob], extensions: Sequence[Extension], sent_at: float
@@ -254,7 +238,7 @@ class Leases:
                 if lease is None or lease.settling:
                     continue
                 if extension.lease_until is None:
-                    if lease.finished or job._transaction.committing:
+                    if lease.finished or job._transaction.ack is not NO_ACK:
                         # The settlement may have been committed and its response lost.
                         lease.settling = True
                         continue

@@ -17,13 +17,11 @@ from psycopg.pq import ConnStatus
 
 from ..._db import _fork
 from ..._db._conninfo import Connection
-from ...client import Client
-from ...client._internal import database_of, read_committed
+from ...client._internal import read_committed
 from ...errors import InvalidState, QueueNotFound
-from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
-from .._runtime._outage import UNREACHABLE, Outage, one_line
-from .._runtime._timings import Timings
+from .._runtime._outage import UNREACHABLE, one_line
+from ._access import DatabaseAccess
 
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
@@ -37,19 +35,13 @@ class Listener:
 
     def __init__(
         self,
-        client: Client,
+        access: DatabaseAccess,
         connect: Callable[[], Connection],
-        outage: Outage,
         wake: Callable[[Collection[str]], None],
-        call_timeout: CallTimeout,
-        timings: Timings,
     ) -> None:
-        self._client = client
+        self._access = access
         self._connect = connect
-        self._outage = outage
         self._wake = wake
-        self._call_timeout = call_timeout
-        self._timings = timings
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
@@ -95,12 +87,12 @@ class Listener:
                     _Session(self, conn).serve()
                 return
             except UNREACHABLE as error:
-                self._sleep(self._outage.failed("listener", error))
+                self._sleep(self._access.outage.failed("listener", error))
             except Exception as error:
                 if not self._failure_logged:
                     self._failure_logged = True
                     log.warning("cannot listen, falling back to polling: %s", one_line(error))
-                self._sleep(self._timings.listen_retry)
+                self._sleep(self._access.timings.listen_retry)
 
     def _sleep(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds
@@ -121,8 +113,9 @@ class _Session:
 
     def __init__(self, listener: Listener, conn: Connection) -> None:
         self._listener = listener
+        self._access = listener._access
         self._conn = conn
-        self._call_timeout = partial(listener._call_timeout.guard, conn)
+        self._call_timeout = partial(self._access.call_timeout.guard, conn)
         self._received: set[tuple[str, str]] = set()
         self._held: set[str] = set()
         self._queues: dict[str, str] = {}
@@ -139,14 +132,14 @@ class _Session:
             while not listener._closed:
                 self._update_idle_locks(listener._wanted)
                 self._deliver_notifications()
-                if not selector.select(listener._timings.ping_interval):
+                if not selector.select(self._access.timings.ping_interval):
                     self._ping()
                 listener._clear_wakeups()
 
     def _ping(self) -> None:
         with self._call_timeout():
             self._conn.execute("select 1")
-        self._listener._outage.recovered("listener")
+        self._access.outage.recovered("listener")
 
     def _probe(self, selector: selectors.BaseSelector) -> None:
         """Check that notifications arrive on this connection before taking any idle lock.
@@ -154,16 +147,13 @@ class _Session:
         A pooler in transaction mode accepts LISTEN but delivers nothing, and `wait_begin` would
         leave its lock on a server session that other clients use.
         """
-        listener, channel, nonce = (
-            self._listener,
-            sql.Identifier(PROBE_CHANNEL),
-            secrets.token_hex(8),
-        )
+        listener, nonce = self._listener, secrets.token_hex(8)
+        channel = sql.Identifier(PROBE_CHANNEL)
         with self._call_timeout():
             self._conn.execute(sql.SQL("listen {}").format(channel))
-        with database_of(listener._client).borrow() as other, listener._call_timeout.guard(other):
+        with self._access.borrow() as other:
             other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
-        deadline = time.monotonic() + listener._timings.probe_timeout
+        deadline = time.monotonic() + self._access.timings.probe_timeout
         while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:
             if (left := deadline - time.monotonic()) <= 0:
                 break
@@ -188,12 +178,12 @@ class _Session:
                 self._call_timeout(),
                 read_committed(self._conn),
             ):
-                self._listener._client.wait_end(name, conn=self._conn)
+                self._access.client.wait_end(name, conn=self._conn)
         for name in wanted - self._held:
             # If the queue was dropped, the dispatcher logs that and keeps polling.
             with suppress(QueueNotFound), self._call_timeout():
                 with read_committed(self._conn):
-                    channel = self._listener._client.wait_begin(name, conn=self._conn)
+                    channel = self._access.client.wait_begin(name, conn=self._conn)
                 self._held.add(name)
                 if channel not in self._queues:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))

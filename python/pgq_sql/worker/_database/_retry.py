@@ -11,13 +11,14 @@ from typing import Protocol
 import psycopg
 
 from .._handlers._settlements import Settlement
+from .._options import Schedule
 from .._runtime._call_timeout import NoResponse
 from .._runtime._log import log, log_job
-from .._runtime._outage import UNREACHABLE, Outage, one_line
+from .._runtime._outage import UNREACHABLE, one_line
+from ._access import DatabaseAccess
 from ._leases import Leases
-from ._requests import ClaimRequest
+from ._protocols import ClaimRequest
 from ._round_trip import RoundTrip
-from ._schedules import Schedule
 
 MAX_REJECTIONS = 3
 """The number of times a settlement may fail before its lease is left to expire."""
@@ -40,6 +41,9 @@ class ClaimOwner(Protocol):
     def claim_rejected(self, request: ClaimRequest, error: Exception) -> None:
         """Called when a claim request has failed on its own."""
 
+    def claim_later(self, request: ClaimRequest) -> None:
+        """Called when a claim request has failed because the database is unavailable."""
+
     def settled(self, settlements: Sequence[Settlement]) -> None:
         """Called with the settlements that have received a response."""
 
@@ -54,18 +58,12 @@ class DbRetry:
     """Sends the dispatcher's calls, backs off during outages and isolates calls that fail."""
 
     def __init__(
-        self,
-        round_trip: RoundTrip,
-        leases: Leases,
-        outage: Outage,
-        owner: ClaimOwner,
-        isolated_timeout: float,
+        self, access: DatabaseAccess, round_trip: RoundTrip, leases: Leases, owner: ClaimOwner
     ) -> None:
+        self._outage, self._timings = access.outage, access.timings
         self._round_trip = round_trip
         self._leases = leases
-        self._outage = outage
         self._owner = owner
-        self._isolated_timeout = isolated_timeout
         self.resume_at = 0.0
         """The monotonic time at which the current backoff ends."""
 
@@ -124,12 +122,12 @@ class DbRetry:
             return
         if isinstance(error, NoResponse) and self._is_responsive():
             error = TimeoutError("the server is up but the call timed out, probably on a lock")
-            unavailable, timeout = False, self._isolated_timeout
+            unavailable, timeout = False, self._timings.isolated_timeout
         if unavailable:
             self._back_off(error)
             self._owner.resend_later(settlements)
             for request in requests:
-                request.poller.poll_now()
+                self._owner.claim_later(request)
         elif len(settlements) + len(requests) == 1:
             self._handle_rejection(error, settlements, requests)
         else:

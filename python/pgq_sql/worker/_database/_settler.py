@@ -7,10 +7,10 @@ import logging
 from collections.abc import Sequence
 
 from .._handlers._settlements import ACKED_WITHOUT_RESULT, Settlement, from_unreadable
-from .._runtime._log import log, log_job
+from .._runtime._log import log_job
+from ._access import DatabaseAccess
 from ._leases import Leases
-from ._requests import ClaimRequest
-from ._round_trip import RoundTrip
+from ._protocols import ClaimRequest
 
 
 class Settler:
@@ -20,10 +20,9 @@ class Settler:
     work is done and a retry would repeat it.
     """
 
-    def __init__(self, round_trip: RoundTrip, leases: Leases, logger: logging.Logger = log) -> None:
-        self._round_trip = round_trip
+    def __init__(self, access: DatabaseAccess, leases: Leases) -> None:
+        self._access = access
         self._leases = leases
-        self._logger = logger
 
     def take_unreadable(self, request: ClaimRequest, sent_at: float) -> list[Settlement]:
         """Remove the jobs that cannot be decoded from `request` and return their settlements."""
@@ -38,7 +37,9 @@ class Settler:
 
     def drop_invalid_result(self, settlement: Settlement) -> None:
         """Drop the result unless the client can serialize it."""
-        if not self._round_trip.is_serializable(settlement.result):
+        try:
+            self._access.database.statements.call("ack", {"result": settlement.result})
+        except Exception:
             self._drop_result(settlement, "not JSON serializable")
 
     def begin(self, settlements: Sequence[Settlement]) -> list[Settlement]:
@@ -55,5 +56,6 @@ class Settler:
         self._leases.drop([one.job for one in settlements])
 
     def _drop_result(self, settlement: Settlement, reason: str) -> None:
-        log_job(logging.WARNING, settlement.job, "result dropped: %s", reason, logger=self._logger)
+        job, logger = settlement.job, self._access.log
+        log_job(logging.WARNING, job, "result dropped: %s", reason, logger=logger)
         settlement.result = None

@@ -4,24 +4,19 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable
-from typing import NamedTuple
+from typing import TypeAlias
 
 from ...client import Client
 from ...errors import InvalidArgument
 from ...models import ShardAddress
 from .._handlers._consumers import is_pattern
+from .._options import Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage
-from ._schedules import Schedule
 
 STOP_CHECK_INTERVAL = 0.05
-
-
-class Placement(NamedTuple):
-    """A worker's shard, and those of its schedules whose queues are on that shard."""
-
-    shard: ShardAddress
-    schedules: tuple[Schedule, ...]
+Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
+"""A worker's shard, and those of its schedules whose queues are on that shard."""
 
 
 def find_placement(
@@ -75,4 +70,4 @@ def _look_up(
             local.append(schedule)
         else:
             log.info("schedule %s: skipped, because its queue is on another shard", schedule.name)
-    return Placement(shard, tuple(local))
+    return shard, tuple(local)

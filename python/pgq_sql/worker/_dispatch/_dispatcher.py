@@ -5,33 +5,36 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ..._db._conninfo import Connection
-from ...client import Client
 from ...errors import QueueNotFound
+from .._database._access import DatabaseAccess
 from .._database._leases import Leases
 from .._database._listener import Listener
-from .._database._requests import ClaimRequest
+from .._database._protocols import ClaimRequest
 from .._database._retry import DbRetry
 from .._database._round_trip import RoundTrip
 from .._database._settler import Settler
 from .._handlers._consumers import AnyConsumer, BatchConsumer
-from .._handlers._jobs import HeldJob
-from .._handlers._settlements import Settlement
+from .._handlers._held_job import HeldJob
+from .._handlers._jobs import batch_of
+from .._handlers._settlements import Settlement, log_outcome, outcome
 from .._options import Options
-from .._outcomes import log_outcome, outcome
-from .._runners._call import Runner, RunnerEvents, Unit
-from .._runtime._call_timeout import CallTimeout
+from .._runners._call import (
+    ABANDONED,
+    STUCK,
+    UNSETTLED,
+    HandlerCall,
+    Runner,
+    RunnerEvents,
+)
 from .._runtime._log import log
-from .._runtime._outage import Outage, one_line
-from .._runtime._watchdog import Watchdog
+from .._runtime._outage import one_line
+from .._runtime._watchdog import Bell
 from .._status import Health
-from .._wakeup import Bell
 from ._handler_calls import HandlerCalls
-from ._prefetch import MAX_UNSIZED_PREFETCH
-from ._queues import Queues
+from ._polling import Queues
 from ._reporter import Reporter
 
 CLOSE_TIMEOUT = 5.0
@@ -43,49 +46,34 @@ class Dispatcher:
 
     def __init__(
         self,
-        client: Client,
+        access: DatabaseAccess,
         consumers: Mapping[str, AnyConsumer],
         start_runner: Callable[[RunnerEvents], Runner],
         make_job: Callable[..., HeldJob],
-        make_batch: Callable[[Iterable[Any]], Unit],
         counts: Counter[str],
         *,
         worker: str,
         options: Options,
-        watchdog: Watchdog,
-        call_timeout: CallTimeout,
         connect_listener: Callable[[], Connection] | None,
     ) -> None:
         self._counts = counts
         self._options = options
-        timings = options.timings
         self._bell = Bell()
         self._prepared = self._stopping = self.aborting = self._draining = False
-        self._make_batch = make_batch
         self._pollers = Queues(consumers, options)
-        self._watchdog = watchdog
-        self._outage = outage = Outage(log, watchdog, timings)
-        self._round_trip = RoundTrip(client, worker, make_job, call_timeout)
+        self._access, watchdog = access, access.watchdog
+        self._round_trip = RoundTrip(access, worker, make_job)
         self._calls = HandlerCalls(
             options, self._pollers, start_runner, self._check_result, counts, watchdog, self._bell
         )
         self._lock = self._calls.lock
-        self._leases = Leases(client, outage, self._calls, watchdog, call_timeout, timings)
-        self._settler = Settler(self._round_trip, self._leases)
-        self._db = DbRetry(self._round_trip, self._leases, outage, self, timings.isolated_timeout)
+        self._leases = Leases(access, self._calls)
+        self._settler = Settler(access, self._leases)
+        self._db = DbRetry(access, self._round_trip, self._leases, self)
         self._reporter = Reporter(
-            client,
-            self._calls,
-            outage,
-            call_timeout,
-            timings,
-            worker=worker,
-            queues=consumers,
-            concurrency=options.slots,
+            access, self._calls, worker=worker, queues=consumers, concurrency=options.slots
         )
-        self._listener = connect_listener and Listener(
-            client, connect_listener, outage, self._wake, call_timeout, timings
-        )
+        self._listener = connect_listener and Listener(access, connect_listener, self._wake)
 
     # Called from other threads
 
@@ -94,12 +82,12 @@ class Dispatcher:
         self._stopping = True
         if now:
             self.aborting = True
-            self._watchdog.abort()
+            self._access.watchdog.abort()
         self._bell.ring()
 
     def health(self) -> Health:
         """Return the worker's health. This takes no lock, so that it cannot block."""
-        stuck, outage = len(self._calls.stuck), self._outage.cause
+        stuck, outage = len(self._calls.in_state(STUCK)), self._access.outage.cause
         failing = [one.name for one in list(self._pollers.values()) if one.failure_logged]
         conditions = {
             f"handlers that timed out and still occupy a slot: {stuck}": stuck,
@@ -109,7 +97,8 @@ class Dispatcher:
             "the worker is stopping": self._stopping,
         }
         problems = tuple(text for text, applies in conditions.items() if applies)
-        return Health(not stuck, not problems, problems, len(self._calls.abandoned))
+        abandoned = len(self._calls.in_state(ABANDONED))
+        return Health(not stuck, not problems, problems, abandoned)
 
     def _check_result(self, settlement: Settlement) -> None:
         self._settler.drop_invalid_result(settlement)
@@ -134,7 +123,7 @@ class Dispatcher:
             log.error("worker stopped by an error: %s", one_line(error))
             raise
         finally:
-            handlers_running = bool(self._calls.unsettled or self._calls.stuck)
+            handlers_running = any(map(self._calls.in_state, (UNSETTLED, STUCK)))
             try:
                 self._counts["left"] += self._release_rest()
             finally:
@@ -170,7 +159,8 @@ class Dispatcher:
                 self._listener.watch(self._pollers.watched())
             idle = all(poller.idle for poller in self._pollers.values())
             if idle:
-                self._calls.prefetch.shorten_pause(1)  # no released job is left in a backlog
+                # The queues are empty, so no released last attempt needs a long pause.
+                self._calls.prefetch.shorten_pause(1)
             if may_finish and idle and not self._calls.active and not self._calls.settlements:
                 return
             self._sleep()
@@ -181,7 +171,8 @@ class Dispatcher:
         self._calls.release_waiting()
         seconds = self._options.drain_timeout.total_seconds()
         deadline = time.monotonic() + seconds
-        if (running := len(self._calls.unsettled)) and not self.aborting:
+        running = len(self._calls.in_state(UNSETTLED))
+        if running and not self.aborting:
             log.info("stopping: waiting up to %g s for running handlers (%d)", seconds, running)
         while self._has_claims and not self.aborting and time.monotonic() < deadline:
             self._sleep(deadline)
@@ -192,7 +183,7 @@ class Dispatcher:
         """Whether a handler is running, or a job with a valid lease has yet to be settled."""
         with self._lock:
             valid = any(not one.job.lost for one in self._calls.settlements)
-            return valid or bool(self._calls.unsettled)
+            return valid or bool(self._calls.in_state(UNSETTLED))
 
     def _release_rest(self) -> int:
         """Release unfinished jobs, and return the number of claims that could not be settled.
@@ -216,7 +207,7 @@ class Dispatcher:
             self._listener.close(timeout)
         self._calls.runner.close(0.0 if handlers_running else timeout)
         self._leases.close(timeout)
-        self._watchdog.close(timeout)
+        self._access.watchdog.close(timeout)
 
     # Scheduling
 
@@ -240,17 +231,17 @@ class Dispatcher:
         return min(times)
 
     def _take_finished(self) -> list[Settlement]:
-        # This omits the claims that are already counted as lost.
+        # `begin` omits the settlements of claims that the worker has already counted as lost.
         return self._settler.begin(self._calls.take_settlements())
 
     def _plan(self, may_finish: bool, settling: bool) -> list[ClaimRequest]:
         if (free := self._calls.wanted) <= 0:
             return []
-        if not self._round_trip.combined:
-            free = min(free, self._options.slots + MAX_UNSIZED_PREFETCH)
+        protocol = self._round_trip.protocol
+        free = min(free, self._options.slots + protocol.max_prefetch)
         with self._lock:
             return self._pollers.plan(
-                free, may_finish=may_finish, settling=settling, can_poll=self._round_trip.combined
+                free, may_finish=may_finish, settling=settling, can_poll=protocol.can_poll
             )
 
     # Callbacks of DbRetry
@@ -268,34 +259,33 @@ class Dispatcher:
 
     def claimed(self, request: ClaimRequest, sent_at: float) -> None:
         """Record the result of a poll and submit its jobs to the runner."""
-        if request.poller.failure_logged:
-            log.info("queue %s: claiming resumed", request.poller.name)
-        consumer, jobs = request.poller.consumer, request.jobs
+        poller, consumer, jobs = self._pollers[request.queue], request.consumer, request.jobs
+        if poller.failure_logged:
+            log.info("queue %s: claiming resumed", poller.name)
         with self._lock:
             self._pollers.record(request)
             if not jobs:
                 return
             self._counts["claimed"] += len(jobs)
-            self._calls.activity[request.poller.name].add_claim(jobs)
+            self._calls.activity[poller.name].add_claim(jobs)
         if failures := self._settler.take_unreadable(request, sent_at):
             self._calls.add_settlements(failures)
             jobs = request.jobs
-        units: list[Unit]
         if isinstance(consumer, BatchConsumer):
-            units = [
-                self._make_batch(batch[start : start + consumer.size])
+            calls = [
+                HandlerCall(consumer, batch_of(batch[start : start + consumer.size]))
                 for batch in request.batches
                 for start in range(0, len(batch), consumer.size)
             ]
         else:
-            units = [(job,) for job in jobs]
-        if units:
+            calls = [HandlerCall(consumer, (job,)) for job in jobs]
+        if calls:
             self._leases.add(jobs, sent_at)
-            self._calls.submit(request.poller, units, request.size)
+            self._calls.submit(poller, calls, request.size)
 
     def claim_rejected(self, request: ClaimRequest, error: Exception) -> None:
         """Postpone the queue's next poll, and log its first failure."""
-        poller = request.poller
+        poller = self._pollers[request.queue]
         with self._lock:
             poller.failed()
             if isinstance(error, QueueNotFound) and self._pollers.remove_dropped(poller):
@@ -307,6 +297,10 @@ class Dispatcher:
                 log.error(
                     "queue %s: if it has moved to another shard, restart the worker", poller.name
                 )
+
+    def claim_later(self, request: ClaimRequest) -> None:
+        """Poll the queue again as soon as the backoff ends."""
+        self._pollers[request.queue].poll_now()
 
     def settled(self, settlements: Sequence[Settlement]) -> None:
         """Count and log the outcomes of settlements that have received a response."""

@@ -8,28 +8,71 @@ import threading
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from operator import attrgetter
 
-from .._handlers._jobs import HeldJob
-from .._handlers._settlements import Settlement, from_timeout, left_to_expire, released
+from .._handlers._held_job import HeldJob
+from .._handlers._settlements import Settlement, from_timeout, released
 from .._options import Options
-from .._runners._call import Runner, RunnerEvents, Unit
+from .._runners._call import (
+    ABANDONED,
+    SETTLED,
+    STUCK,
+    UNSETTLED,
+    CallState,
+    HandlerCall,
+    Runner,
+    RunnerEvents,
+)
 from .._runtime._log import log_job
-from .._runtime._watchdog import Watchdog
-from .._wakeup import Bell
-from ._activity import Activity
+from .._runtime._watchdog import Bell, Watchdog
 from ._polling import QueuePoller
 from ._prefetch import Prefetch
+
+MAX_SUM = 1e15
+"""The largest figure that `report_worker` accepts."""
 
 _lost = attrgetter("lost")
 
 
-class HandlerCalls:
-    """Passes units to the runner, enforces handler timeouts and collects the settlements.
+@dataclass(slots=True)
+class Activity:
+    """One queue's figures since the last report, named as in `counts` of `report_worker`."""
 
-    A unit waits, runs and finishes. If it times out, its jobs are settled at once and its handler
-    is cancelled. A handler that does not stop is *abandoned*, which frees its slot, or else is
-    *stuck*. The dictionaries and sets of units are keyed by `id(unit)`.
+    completed: int = 0
+    retried: int = 0
+    dead: int = 0
+    waits: int = 0
+    wait_seconds: float = 0.0
+    max_wait_seconds: float = 0.0
+    runs: int = 0
+    run_seconds: float = 0.0
+    max_run_seconds: float = 0.0
+
+    def add_claim(self, jobs: Sequence[HeldJob]) -> None:
+        """Add the waits of one claim. A large claim is estimated from 8 to 15 of its jobs."""
+        now = jobs[0].observed_at.timestamp()
+        waits = [now - job.run_at.timestamp() for job in jobs[:: len(jobs) // 8 or 1]]
+        total = max(sum(waits), 0) * len(jobs) / len(waits)
+        self.waits += len(jobs)
+        self.wait_seconds = min(self.wait_seconds + total, MAX_SUM)
+        self.max_wait_seconds = max(self.max_wait_seconds, *waits)
+
+    def add_outcome(self, outcome: str, count: int) -> None:
+        """Count settlements. Released and lost claims are not part of the time series."""
+        if outcome == "acked":
+            self.completed += count
+        elif outcome == "retried":
+            self.retried += count
+        elif outcome == "dead":
+            self.dead += count
+
+
+class HandlerCalls:
+    """Passes calls to the runner, enforces handler timeouts and collects the settlements.
+
+    A call waits, runs and finishes. If it times out, its jobs are settled at once and its handler
+    is cancelled. A handler that does not stop then is abandoned or stuck; see `CallState`.
     """
 
     def __init__(
@@ -52,20 +95,20 @@ class HandlerCalls:
         self.lock = threading.RLock()
         """Guards this object, the pollers and the counts."""
         self.prefetch = Prefetch(options.prefetch)
-        self.unsettled: dict[int, Unit] = {}
-        """The units that have no settlements yet."""
+        # The calls that have not finished, in the order in which they were submitted.
+        self._calls: dict[HandlerCall, None] = {}
         self.settlements: list[Settlement] = []
         self.active = 0
-        """The number of units that occupy a slot or wait for one."""
-        self.abandoned: set[int] = set()
-        self.stuck: set[int] = set()
-        self._deadlines: dict[int, tuple[float, Unit]] = {}
-        self._started_at: dict[int, float] = {}
+        """The number of calls that occupy a slot or wait for one."""
         self.activity: defaultdict[str, Activity] = defaultdict(Activity)
         self.had_slots = options.processes is None
         """False until the first child process is ready."""
         self.runner = start_runner(self)
         watchdog.add(self._check_deadlines)
+
+    def in_state(self, state: CallState) -> list[HandlerCall]:
+        """Return the unfinished calls that have this state. This takes no lock."""
+        return [call for call in list(self._calls) if call.state is state]
 
     # Called by the dispatcher
 
@@ -75,48 +118,51 @@ class HandlerCalls:
         slots = self.runner.slots
         return self.prefetch.wanted(slots - self.active) if slots else 0
 
-    def submit(self, poller: QueuePoller, units: list[Unit], size: int) -> None:
-        """Queue the units of one claim, which have `size` bytes together."""
-        unit_bytes = size / len(units)
-        units = self._protect_last_attempts(units)
+    def submit(self, poller: QueuePoller, calls: list[HandlerCall], size: int) -> None:
+        """Queue the calls of one claim, whose jobs have `size` bytes together."""
+        call_bytes = size / len(calls)
+        calls = self._protect_last_attempts(calls)
         with self.lock:
-            self.unsettled.update({id(unit): unit for unit in units})
-            poller.running += len(units)
-            self.active += len(units)
-        self.prefetch.add(units, unit_bytes, self._timings.max_prefetch_wait)
-        self.runner.wake(len(units))
+            self._calls.update(dict.fromkeys(calls))
+            poller.running += len(calls)
+            self.active += len(calls)
+        self.prefetch.add(calls, call_bytes, self._timings.max_prefetch_wait)
+        self.runner.wake(len(calls))
 
-    def _protect_last_attempts(self, units: list[Unit]) -> list[Unit]:
+    def _protect_last_attempts(self, calls: list[HandlerCall]) -> list[HandlerCall]:
         """Start or release each last attempt now: a crash would dead-letter it while it waits."""
-        last = {id(unit): unit for unit in units for job in unit if job.attempt >= job.max_attempts}
+        last = {call for call in calls for job in call.jobs if job.attempt >= job.max_attempts}
         if not last:
-            return units
+            return calls
         idle = max(self.runner.slots - self.active, 0)
-        urgent = list(last.values())
-        if len(last) == len(units):
+        urgent = [call for call in calls if call in last]
+        if len(last) == len(calls):
             self.prefetch.pause(1)
-        for unit in urgent[idle:]:
-            self.add_settlements(released(unit))
-            # Do not prefetch until the job has passed through the backlog again.
-            self.prefetch.pause(1 + 2 * (unit[0].observed_at - unit[0].run_at).total_seconds())
-        if len(units) <= idle:
-            return units
-        return urgent[:idle] + [unit for unit in units if id(unit) not in last]
+        for call in urgent[idle:]:
+            self.add_settlements(released(call.jobs))
+            # The released job returns to the end of the backlog. Pause prefetching for twice its
+            # last wait, so that its next claim finds an idle slot.
+            job = call.jobs[0]
+            self.prefetch.pause(1 + 2 * (job.observed_at - job.run_at).total_seconds())
+        if len(calls) <= idle:
+            return calls
+        return urgent[:idle] + [call for call in calls if call not in last]
 
     def release_waiting(self) -> None:
-        """Release the units that have not started."""
-        for unit in self.prefetch.take_all():
+        """Release the jobs of the calls that have not started."""
+        for call in self.prefetch.take_all():
             with self.lock:
-                self._free_slot(unit)
-                self._settle(unit, released(unit))
+                self._free_slot(call)
+                self._settle(call, released(call.jobs))
+                del self._calls[call]
 
     def release_all(self) -> None:
-        """Release all units and cancel their handlers, whose results are then ignored."""
+        """Release all jobs and cancel their handlers, whose results are then ignored."""
         self.release_waiting()
         with self.lock:
-            for unit in list(self.unsettled.values()):
-                self._settle(unit, released(unit))
-                self._cancel(unit)
+            for call in self.in_state(UNSETTLED):
+                self._settle(call, released(call.jobs))
+                self._cancel(call)
 
     def add_settlements(self, settlements: Sequence[Settlement]) -> None:
         """Queue settlements and wake the dispatcher."""
@@ -142,7 +188,7 @@ class HandlerCalls:
     def running_jobs(self) -> int:
         """Return the number of unsettled jobs whose handler has started."""
         with self.lock:
-            return sum(len(unit) for key, unit in self.unsettled.items() if key in self._started_at)
+            return sum(len(call.jobs) for call in self._running())
 
     # RunnerEvents
 
@@ -150,39 +196,41 @@ class HandlerCalls:
         self.had_slots = True
         self._bell.ring()
 
-    def start_next(self) -> Unit | None:
-        while (unit := self.prefetch.take()) is not None:
-            # The dispatcher may be waiting for room. Each slot may just have added two places.
+    def start_next(self) -> HandlerCall | None:
+        while (call := self.prefetch.take()) is not None:
+            # Wake the dispatcher, which sleeps while the prefetch has no room. Each `take` adds two
+            # to the room: it removes a call and widens the window. All slots may have taken a call
+            # at once, so a room of up to twice the slots may have been zero a moment ago.
             if self.prefetch.room <= 2 * self.runner.slots:
                 self._bell.ring()
-            if any(map(_lost, unit)):
+            if any(map(_lost, call.jobs)):
                 # Another worker may have the job by now.
-                self.finished(unit, released(unit))
+                self.finished(call, released(call.jobs))
                 continue
-            self._started_at[id(unit)] = time.monotonic()
-            if timeout := self._pollers[unit[0].queue].consumer._for_job(unit[0]).timeout:
-                self._set_deadline(unit, timeout.total_seconds())
-            return unit
+            call.started_at = time.monotonic()
+            if timeout := call.consumer._for_job(call.jobs[0]).timeout:
+                self._set_deadline(call, timeout.total_seconds())
+            return call
         return None
 
-    def returned(self, unit: Unit) -> None:
-        if id(unit) in self._deadlines:
+    def returned(self, call: HandlerCall) -> None:
+        if call.deadline != math.inf:
             with self.lock:
-                self._deadlines.pop(id(unit), None)
-                self.stuck.discard(id(unit))
+                call.deadline = math.inf
+                if call.state is STUCK:
+                    call.state = SETTLED
 
-    def finished(self, unit: Unit, settlements: Sequence[Settlement]) -> None:
+    def finished(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
         for settlement in settlements:
             if settlement.result is not None:
                 self._check_result(settlement)
         with self.lock:
-            self.returned(unit)  # `overdue` may have set a deadline since the handler returned
-            if id(unit) in self.abandoned:
-                self.abandoned.remove(id(unit))
-                return
-            self.prefetch.finished += 1
-            self._free_slot(unit)
-            self._settle(unit, settlements)
+            # This also ends a deadline that `overdue` has set since the handler returned.
+            del self._calls[call]
+            if call.state is not ABANDONED:
+                self.prefetch.finished += 1
+                self._free_slot(call)
+                self._settle(call, settlements)
 
     # LeaseEvents
 
@@ -198,93 +246,92 @@ class HandlerCalls:
         for job in jobs:
             job.lost.set()
         with self.lock:
-            for unit in self.unsettled.values():
-                if all(job.lost for job in unit):
-                    self.runner.cancel(unit)
+            for call in self.in_state(UNSETTLED):
+                if all(map(_lost, call.jobs)):
+                    self.runner.cancel(call)
 
     def overdue(self, jobs: Sequence[HeldJob]) -> None:
-        """Stop the handlers that have no job left, as after a timeout.
+        """Stop each handler whose jobs are all overdue or lost, as after a timeout.
 
-        The database records the failure. A release could still arrive in time and undo the attempt.
+        The worker leaves the leases to expire, so that the database records the failure. It must
+        not release the jobs: a release that arrived before the expiry would undo the attempt.
         """
         keys = {job.key for job in jobs}
         with self.lock:
-            for key, unit in list(self.unsettled.items()):
-                started = key in self._started_at and any(job.key in keys for job in unit)
-                if started and all(job.lost or job.key in keys for job in unit):
-                    self._set_deadline(unit, self._timings.cancel_grace)
-                    self._interrupt(unit, left_to_expire(unit, "max_run_time exceeded"))
+            for call in self._running():
+                affected = any(job.key in keys for job in call.jobs)
+                if affected and all(job.lost or job.key in keys for job in call.jobs):
+                    self._set_deadline(call, self._timings.cancel_grace)
+                    reason = "max_run_time exceeded"
+                    self._interrupt(call, [Settlement(job, "abandon", reason) for job in call.jobs])
 
     # Timeouts
 
-    def _set_deadline(self, unit: Unit, seconds: float) -> None:
+    def _set_deadline(self, call: HandlerCall, seconds: float) -> None:
         deadline = time.monotonic() + seconds
         with self.lock:
-            self._deadlines[id(unit)] = deadline, unit
+            call.deadline = deadline
         self._watchdog.wake_by(deadline)
 
     def _check_deadlines(self, now: float) -> float:
         with self.lock:
-            for deadline, unit in list(self._deadlines.values()):
-                if deadline <= now:
-                    self._set_deadline(unit, self._timings.cancel_grace)
-                    if id(unit) in self.unsettled:
-                        self._time_out(unit)
-                    else:
-                        self._abandon(unit)
-            return min((deadline for deadline, _ in self._deadlines.values()), default=math.inf)
+            for call in [call for call in self._calls if call.deadline <= now]:
+                self._set_deadline(call, self._timings.cancel_grace)
+                if call.state is UNSETTLED:
+                    self._interrupt(call, [from_timeout(call.consumer, job) for job in call.jobs])
+                else:
+                    self._abandon(call)
+            return min((call.deadline for call in self._calls), default=math.inf)
 
-    def _time_out(self, unit: Unit) -> None:
-        consumer = self._pollers[unit[0].queue].consumer
-        self._interrupt(unit, [from_timeout(consumer, job) for job in unit])
+    # The callers of the remaining methods hold the lock.
 
-    def _interrupt(self, unit: Unit, settlements: Sequence[Settlement]) -> None:
-        self._settle(unit, settlements)
-        self._cancel(unit)
-        for job in unit:
+    def _interrupt(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        self._settle(call, settlements)
+        self._cancel(call)
+        for job in call.jobs:
             # The handler's transaction locks the job's row, which would block the settlement.
             if (connection := job._transaction.abortable) is not None:
                 connection.abort()
 
-    def _abandon(self, unit: Unit) -> None:
-        allowed = len(self.abandoned) < self._max_abandoned
+    def _abandon(self, call: HandlerCall) -> None:
+        allowed = len(self.in_state(ABANDONED)) < self._max_abandoned
         message = "the handler did not stop after its timeout"
-        if allowed and self.runner.replace(unit):
-            self.returned(unit)
-            self.abandoned.add(id(unit))
-            self._free_slot(unit)
-            log_job(logging.WARNING, unit[0], f"{message} and was abandoned")
-        elif id(unit) not in self.stuck:
-            self.stuck.add(id(unit))
+        if allowed and self.runner.replace(call):
+            call.state, call.deadline = ABANDONED, math.inf
+            self._free_slot(call)
+            log_job(logging.WARNING, call.jobs[0], f"{message} and was abandoned")
+        elif call.state is not STUCK:
+            call.state = STUCK
             log_job(
                 logging.ERROR,
-                unit[0],
+                call.jobs[0],
                 f"{message} and %s, so the worker is unhealthy; consider --processes",
                 "cannot be replaced" if allowed else f"{self._max_abandoned} are already abandoned",
             )
 
-    # The callers of these hold the lock.
+    def _running(self) -> list[HandlerCall]:
+        return [call for call in self.in_state(UNSETTLED) if call.started_at is not None]
 
-    def _free_slot(self, unit: Unit) -> None:
-        self._pollers[unit[0].queue].running -= 1
+    def _free_slot(self, call: HandlerCall) -> None:
+        self._pollers[call.jobs[0].queue].running -= 1
         self.active -= 1
         self._bell.ring()
 
-    def _settle(self, unit: Unit, settlements: Sequence[Settlement]) -> None:
-        """Record the run time and queue the settlements, unless the unit already has some."""
-        key = id(unit)
-        if (started_at := self._started_at.pop(key, None)) is not None:
-            seconds = time.monotonic() - started_at
-            activity = self.activity[unit[0].queue]
+    def _settle(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        """Record the run time and queue the settlements, unless the call already has some."""
+        if call.started_at is not None:
+            seconds, call.started_at = time.monotonic() - call.started_at, None
+            activity = self.activity[call.jobs[0].queue]
             activity.runs += 1
             activity.run_seconds += seconds
             if seconds > activity.max_run_seconds:
                 activity.max_run_seconds = seconds
-        if self.unsettled.pop(key, None) is not None:
+        if call.state is UNSETTLED:
+            call.state = SETTLED
             self.settlements += settlements
             self._bell.ring()
 
-    def _cancel(self, unit: Unit) -> None:
-        for job in unit:
+    def _cancel(self, call: HandlerCall) -> None:
+        for job in call.jobs:
             job.lost.set()
-        self.runner.cancel(unit)
+        self.runner.cancel(call)

@@ -5,10 +5,13 @@ from __future__ import annotations
 import math
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 
-from .._handlers._consumers import AnyConsumer
+from .._database._protocols import ClaimRequest
+from .._handlers._consumers import AnyConsumer, is_pattern
+from .._options import Options
 from .._runtime._outage import jittered
 from .._runtime._timings import TIMINGS
 
@@ -18,7 +21,9 @@ MAX_CLAIM_SIZE = 1000
 MAX_MUTE = 1.0
 """The longest time, in seconds, that notifications are deferred after repeated empty polls."""
 BUSY_AFTER = 3
-"""Consecutive successful polls after which notifications cost more than they save."""
+"""The number of consecutive successful polls after which the listener stops watching a queue."""
+MAX_WATCHED_MATCHES = 200
+"""The number of queues found by patterns that the listener watches. Each needs a server lock."""
 
 
 @dataclass(slots=True, eq=False)
@@ -40,7 +45,7 @@ class QueuePoller:
     needs_claim: bool = False
     """True if `poll_queues` has found work since the last claim."""
     early_poll: float = math.inf
-    """The time from which the next poll may be made along with another queue's."""
+    """The time from which the worker may poll this queue early, together with a due queue."""
     _empty_polls: int = 0
     _successful_polls: int = 0
     _notified: bool = True
@@ -72,7 +77,7 @@ class QueuePoller:
         self.next_poll, self.idle = -math.inf, False
 
     def claim_now(self) -> None:
-        """Make a claim due. `idle` is unchanged: `poll_queues` also reports running jobs."""
+        """Make a claim due. Keep `idle`, because `poll_queues` may have seen only running jobs."""
         self.next_poll, self.needs_claim = -math.inf, True
 
     def poll_at(self) -> float:
@@ -89,9 +94,10 @@ class QueuePoller:
         """Whether `poll_queues` can replace the next claim."""
         return self.empty and not self._notified and not self.needs_claim
 
-    def begin_poll(self) -> None:
-        """Record the start of a poll. Later notifications apply to the next one."""
+    def begin_poll(self, n: int, with_due_time: bool) -> ClaimRequest:
+        """Return the request for a poll. Later notifications apply to the next one."""
         self._poll_was_notified, self._notified = self._notified, False
+        return ClaimRequest(self.name, self.consumer, n, with_due_time, self.empty)
 
     def end_poll(self, jobs: int, more: bool, with_due_time: bool, due_in: float | None) -> None:
         """Schedule the next poll from the result of this one; see `ClaimRequest`."""
@@ -120,8 +126,8 @@ class QueuePoller:
 
     def failed(self) -> None:
         """Record a rejected claim, and postpone the next poll by the full poll interval."""
-        # `empty` keeps the claim out of ack transactions, which it would abort. `idle` keeps
-        # until_idle from waiting for this queue.
+        # An `empty` queue is not claimed along with settlements, which its failure would abort.
+        # An `idle` queue does not delay the end of `run(until_idle=True)`.
         self.empty = self.idle = self.needs_claim = True
         self.next_poll = time.monotonic() + jittered(self.poll_interval)
 
@@ -143,3 +149,72 @@ def allocate(pollers: Sequence[QueuePoller], free: int) -> dict[QueuePoller, int
         for poller, count in handlers.items()
         if count
     }
+
+
+class Queues(dict[str, QueuePoller]):
+    """The pollers of the named queues, the patterns, and the queues that the patterns match.
+
+    The dispatcher changes it under the lock of `HandlerCalls`.
+    """
+
+    def __init__(self, consumers: Mapping[str, AnyConsumer], options: Options) -> None:
+        self._consumers = consumers
+        self._poll_interval = options.poll_interval.total_seconds()
+        self._first_pause = options.timings.first_poll_pause
+        for name in consumers:
+            self._add(name)
+        self._patterns = set(filter(is_pattern, consumers))
+
+    def _add(self, name: str) -> None:
+        self[name] = QueuePoller(
+            name, self._poll_interval, self._consumers[name], self._first_pause
+        )
+
+    def watched(self) -> frozenset[str]:
+        """Return the queues that the listener should watch."""
+        first = islice(self.values(), len(self._consumers) + MAX_WATCHED_MATCHES)
+        return frozenset([poller.name for poller in first if poller.watched]) - self._patterns
+
+    def plan(
+        self, free: int, *, may_finish: bool, settling: bool, can_poll: bool
+    ) -> list[ClaimRequest]:
+        """Divide `free` slots among the queues that are due.
+
+        While the worker is `settling`, it makes a round trip anyway, so every non-empty queue is
+        due. If it `can_poll`, it checks patterns and empty queues with one call of `poll_queues`.
+        """
+        now = time.monotonic()
+        due = [
+            poller
+            for poller in self.values()
+            if (poller.poll_at() <= now or (settling and not poller.empty)) and poller.capacity > 0
+        ]
+        polled = {poller for poller in due if poller.name in self._patterns}
+        if can_poll and len(self) > 1 and any(poller.quiet for poller in due):
+            early = [poller for poller in self.values() if poller.early_poll <= now]
+            polled.update(poller for poller in due + early if poller.quiet)
+        return [poller.begin_poll(0, with_due_time=True) for poller in polled] + [
+            poller.begin_poll(jobs, may_finish or poller.needs_due_time)
+            for poller, jobs in allocate([one for one in due if one not in polled], free).items()
+        ]
+
+    def record(self, request: ClaimRequest) -> None:
+        """Schedule the next poll from the result of a request."""
+        poller = self[request.queue]
+        if poller.name in self._patterns:
+            for name in request.found:
+                if name not in self:
+                    self._add(name)
+            poller.end_poll(0, more=False, with_due_time=True, due_in=None)
+        elif request.n or (request.found and request.due_in != 0):
+            poller.end_poll(len(request.jobs), request.more, request.with_due_time, request.due_in)
+        else:
+            poller.claim_now()  # if the queue is missing, the claim reports it
+
+    def remove_dropped(self, poller: QueuePoller) -> bool:
+        """Return whether a pattern found this missing queue, and if so, stop polling it."""
+        if poller.name in self._consumers:
+            return False
+        if not poller.running:
+            del self[poller.name]
+        return True

@@ -8,59 +8,56 @@ from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
 
-from .._runners._call import Unit
+from .._database._protocols import PREFETCH_BYTES
+from .._runners._call import HandlerCall
 
 PREFETCH_SECONDS = 0.05
 """Seconds of work to claim ahead of the handlers."""
-PREFETCH_BYTES = 4_000_000
-"""Bytes of payloads and headers to claim ahead of the handlers."""
-MAX_UNSIZED_PREFETCH = 100
-"""Handler calls to claim ahead in one poll if the server cannot limit a claim's size."""
 SMOOTHING_SECONDS = 0.2
 """The time constant of the moving averages."""
 
 
 class Prefetch:
-    """The waiting units, in claim order. Runners call `take`, and the dispatcher calls the rest."""
+    """The waiting calls, in claim order. Runners call `take`, and the dispatcher calls the rest."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
-        self._waiting: deque[tuple[float, Unit]] = deque()
+        self._waiting: deque[tuple[float, HandlerCall]] = deque()
         self.finished = 0
         """The number of handler calls that have finished since `measure` was called."""
-        self._rate = self._unit_bytes = 0.0
+        self._rate = self._call_bytes = 0.0
         self._measured_at = self._paused_until = -math.inf
-        # The number of units that may wait. It is 1 after a unit has waited too long, and grows
-        # with each start. A worker whose event loop is blocked therefore stops claiming.
+        # The number of calls that may wait. `take_all` sets it to 1, and each `take` adds 1. A
+        # worker whose event loop is blocked takes no calls, and therefore stops claiming.
         self._window = math.inf
 
-    def add(self, units: Iterable[Unit], unit_bytes: float, max_wait: float) -> None:
-        """Append units of `unit_bytes` on average, which may wait for `max_wait` seconds."""
+    def add(self, calls: Iterable[HandlerCall], call_bytes: float, max_wait: float) -> None:
+        """Append calls of `call_bytes` on average, which may wait for `max_wait` seconds."""
         deadline = time.monotonic() + max_wait
-        self._waiting.extend([(deadline, unit) for unit in units])
-        self._unit_bytes = max(self._unit_bytes, unit_bytes)
+        self._waiting.extend([(deadline, call) for call in calls])
+        self._call_bytes = max(self._call_bytes, call_bytes)
 
-    def take(self) -> Unit | None:
-        """Remove and return the first unit, if any."""
+    def take(self) -> HandlerCall | None:
+        """Remove and return the first call, if any."""
         try:
-            _, unit = self._waiting.popleft()
+            _, call = self._waiting.popleft()
         except IndexError:
             return None
         self._window += 1
-        return unit
+        return call
 
-    def take_all(self) -> list[Unit]:
-        """Remove and return all units, because the handlers cannot start them."""
-        units: list[Unit] = []
+    def take_all(self) -> list[HandlerCall]:
+        """Remove and return all calls, because the handlers cannot start them."""
+        calls: list[HandlerCall] = []
         with suppress(IndexError):
             while True:
-                units.append(self._waiting.popleft()[1])
+                calls.append(self._waiting.popleft()[1])
         self._rate, self.finished, self._window = 0.0, 0, 1
-        return units
+        return calls
 
     @property
     def deadline(self) -> float:
-        """The monotonic time by which the first unit must start."""
+        """The monotonic time by which the first call must start."""
         try:
             return self._waiting[0][0]
         except IndexError:
@@ -80,18 +77,18 @@ class Prefetch:
         elapsed = max(now - self._measured_at, 1e-6)
         weight = min(1.0, elapsed / SMOOTHING_SECONDS)
         self._rate += (self.finished / elapsed - self._rate) * weight
-        self._unit_bytes *= 1 - weight / 2
+        self._call_bytes *= 1 - weight / 2
         self.finished, self._measured_at = 0, now
 
     @property
     def room(self) -> float:
-        """The number of additional units that may wait."""
+        """The number of additional calls that may wait."""
         return self._window - len(self._waiting)
 
     def wanted(self, idle_slots: int) -> int:
-        """Return the number of units to claim. `idle_slots` is negative while units are waiting."""
+        """Return the number of calls to claim. `idle_slots` is negative while calls are waiting."""
         ahead = 0.0
         if self._paused_until <= self._measured_at:
-            by_size = PREFETCH_BYTES / max(self._unit_bytes, 1)
+            by_size = PREFETCH_BYTES / max(self._call_bytes, 1)
             ahead = min(self._limit, self._rate * PREFETCH_SECONDS, by_size)
         return int(min(idle_slots + int(ahead), self.room))

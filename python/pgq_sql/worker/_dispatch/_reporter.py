@@ -13,20 +13,11 @@ from datetime import timedelta
 
 from ..._db._conninfo import Connection
 from ..._schema._versions import PACKAGE
-from ...client import Client
-from ...client._internal import database_of
-from .._runtime._call_timeout import CallTimeout
+from .._database._access import DatabaseAccess
+from .._runners._call import STUCK
 from .._runtime._log import log
-from .._runtime._outage import Outage, one_line
-from .._runtime._timings import Timings
+from .._runtime._outage import one_line
 from ._handler_calls import HandlerCalls
-
-# Calling the function to find out would write an error to the server's log each time.
-CAN_REPORT = b"""
-    select pg_catalog.count(*) > 0
-    from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
-    where n.nspname = %(schema)s::text and p.proname = 'report_worker'
-      and pg_catalog.has_function_privilege(p.oid, 'execute')"""
 
 
 class Reporter:
@@ -34,22 +25,17 @@ class Reporter:
 
     def __init__(
         self,
-        client: Client,
+        access: DatabaseAccess,
         calls: HandlerCalls,
-        outage: Outage,
-        call_timeout: CallTimeout,
-        timings: Timings,
         *,
         worker: str,
         queues: Iterable[str],
         concurrency: int,
     ) -> None:
         # The application's encoder may wrap or encrypt values.
-        self._database = database_of(client).with_codec(json.dumps, json.loads)
+        self._database = access.database.with_codec(json.dumps, json.loads)
         self._calls = calls
-        self._outage = outage
-        self._call_timeout = call_timeout
-        self._timings = timings
+        self._access, self._outage, self._timings = access, access.outage, access.timings
         self._worker = worker
         self._queues = list(queues)
         self._concurrency = concurrency
@@ -81,12 +67,9 @@ class Reporter:
             self._report(stopped=True)
 
     def _report(self, *, stopped: bool) -> None:
-        database = self._database
         try:
-            with database.borrow() as conn, self._call_timeout.guard(conn):
-                ((allowed,),) = database.run(
-                    conn, CAN_REPORT, {"schema": database.schema}
-                ).fetchall()
+            with self._access.borrow() as conn:
+                allowed = self._access.can_call(conn, "report_worker")
                 if allowed and self._unconfirmed is not None:
                     self._send(conn, stopped=False)
                 counts = self._calls.take_activity()
@@ -99,7 +82,7 @@ class Reporter:
             log.debug("cannot report the worker: %s", one_line(error))
 
     def _send(self, conn: Connection, *, stopped: bool) -> None:
-        stuck = len(self._calls.stuck)
+        stuck = len(self._calls.in_state(STUCK))
         self._database.execute(
             conn,
             "report_worker",

@@ -11,8 +11,8 @@ from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ...errors import InvalidArgument
-from ._async_jobs import AsyncBatch, AsyncRunningJob
-from ._jobs import Batch, HeldJob, RunningJob
+from ._held_job import HeldJob
+from ._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 
 Handler: TypeAlias = Callable[[RunningJob], object]
 BatchHandler: TypeAlias = Callable[[Batch], object]

@@ -36,8 +36,8 @@ async def call_async(
             return await result if inspect.isawaitable(result) else result
         finally:
             returned()
-    # Django has imported this module. In its default thread, which is shared, one handler would
-    # close the connection that another is using.
+    # Django has imported asgiref. Without this context, all handlers would share one thread for
+    # ORM calls, and one handler would close the connection that another is using.
     asgiref = sys.modules["asgiref.sync"]
     errors = []
     async with asgiref.ThreadSensitiveContext():

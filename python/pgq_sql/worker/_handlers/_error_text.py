@@ -17,7 +17,7 @@ FRAMES = 6
 def error_text(error: BaseException) -> str:
     """Return the exception's type, message, cause and innermost frames. Never raises."""
     lines: list[str] = []
-    for part in (_headlines, _cause, _frames):
+    for part in (lambda one: [_headline(one)], _cause, _frames):
         try:
             lines += part(error)
         except BaseException:
@@ -28,10 +28,6 @@ def error_text(error: BaseException) -> str:
 def reason_text(error: BaseException) -> str:
     """Return the reason given in a `Retry` or `DeadLetter`, and its cause."""
     return _storable([_message(error), *_cause(error)])
-
-
-def _headlines(error: BaseException) -> list[str]:
-    return [_headline(error)]
 
 
 def _cause(error: BaseException) -> list[str]:

@@ -2,85 +2,22 @@
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
-from datetime import timedelta
+from functools import partial
+from typing import Any
 
-from ..._db import _fork
-from ..._db._caller_transaction import Joinable
+from psycopg import AsyncConnection
+
+from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
-from ...client import Client
+from ...client import AsyncClient, Client
 from ...client._internal import database_of
-from ...models import Child, Job
-from .._durations import checked_delay
-from ._transaction import (
-    TransactionState,
-    WorkerContext,
-    abortable,
-    committing,
-    handler_block,
-    require_acked,
-    require_context,
-)
-
-
-class Lost:
-    """The type of `job.lost`: a flag with the `is_set`, `set` and `wait` of `threading.Event`."""
-
-    __slots__ = ("_event", "_set")
-
-    def __init__(self) -> None:
-        self._set = False
-        # Created on demand: an Event costs more than the rest of a job, and few handlers wait.
-        self._event: threading.Event | None = None
-
-    def __bool__(self) -> bool:
-        return self._set
-
-    def __repr__(self) -> str:
-        return f"<lost: {self._set}>"
-
-    def is_set(self) -> bool:
-        """Return whether the flag is set."""
-        return self._set
-
-    def set(self) -> None:
-        """Set the flag and wake all waiting threads."""
-        self._set = True
-        if self._event is not None:
-            self._event.set()
-
-    def wait(self, timeout: float | None = None) -> bool:
-        """Wait up to `timeout` seconds for the flag, and return whether it is set."""
-        with _fork.lock:
-            event = self._event = self._event or threading.Event()
-        # Read the flag after creating the event, in case a concurrent set() missed the event.
-        return self._set or event.wait(timeout)
-
-
-@dataclass(frozen=True, slots=True)
-class HeldJob(Job):
-    """A job that a worker has claimed."""
-
-    lost: Lost = field(default_factory=Lost, compare=False, repr=False)
-    """Set when the lease is lost or the handler times out. The handler should then stop."""
-    _transaction: TransactionState = field(
-        default_factory=TransactionState, compare=False, repr=False
-    )
-
-    @property
-    def key(self) -> tuple[int, int]:
-        """Identifies the claim. A job can be claimed again while an earlier handler still runs."""
-        return self.job_id, self.token
-
-    def keep_for(self, duration: timedelta) -> None:
-        """Keep the job in history for `duration` if this attempt acks it. Zero deletes it.
-
-        This overrides the `keep_done` of the job and its queue. Call it before the ack.
-        """
-        self._transaction.keep_done = checked_delay(duration, "duration")
+from ...models import Child
+from .._runtime._call_timeout import CallTimeout
+from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
+from ._transaction import WorkerContext, job_transaction, require_acked, require_context
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,16 +38,14 @@ class RunningJob(HeldJob):
         client, call_timeout = require_context(self._context)
         with (
             database_of(client).borrow() as conn,
-            abortable([self], conn, call_timeout) as call,
-            ExitStack() as after_commit,
+            job_transaction([self], conn, call_timeout) as handler_block,
             conn.transaction(),
         ):
             if self._transaction.setup:
                 conn.execute(self._transaction.setup)
             client.require_lease(self.job_id, self.token, conn=conn)
-            with handler_block(call, conn):
+            with handler_block:
                 yield conn
-            after_commit.enter_context(committing([self._transaction]))
             require_acked([self], [_ack(client, self, conn)])
 
     def ack(self, *, conn: Joinable) -> None:
@@ -121,7 +56,7 @@ class RunningJob(HeldJob):
         """
         client, _ = require_context(self._context)
         require_acked([self], [_ack(client, self, conn)])
-        self._transaction.committing = True
+        self._transaction.record(ACK_SENT)
 
     def child_results(self) -> list[Child]:
         """Return the outcomes of the job's finished children, in id order.
@@ -149,20 +84,74 @@ class Batch(tuple[RunningJob, ...]):
         client, call_timeout = require_context(self[0]._context)
         with (
             database_of(client).borrow() as conn,
-            abortable(self, conn, call_timeout) as call,
-            ExitStack() as after_commit,
+            job_transaction(self, conn, call_timeout) as handler_block,
             conn.transaction(),
         ):
-            with handler_block(call, conn):
+            with handler_block:
                 yield conn
-            after_commit.enter_context(committing([job._transaction for job in self]))
             # The row locks of ack_many exclude other attempts, as require_lease does for one job.
             require_acked(self, _ack_batch(client, self, conn))
 
 
-def ids_and_tokens(jobs: Sequence[HeldJob]) -> tuple[list[int], list[int]]:
-    """Return the jobs' ids and tokens as parallel lists."""
-    return [job.job_id for job in jobs], [job.token for job in jobs]
+@dataclass(frozen=True, slots=True)
+class AsyncRunningJob(HeldJob):
+    """A claimed job, as passed to a coroutine handler."""
+
+    _context: WorkerContext[AsyncClient] | None = field(default=None, compare=False, repr=False)
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """Open a transaction that also acks the job. See `RunningJob.transaction`."""
+        client, call_timeout = require_context(self._context)
+        async with database_of(client).borrow() as conn:
+            with job_transaction([self], conn, call_timeout) as handler_block:
+                async with conn.transaction():
+                    if self._transaction.setup:
+                        await conn.execute(self._transaction.setup)
+                    await client.require_lease(self.job_id, self.token, conn=conn)
+                    with handler_block:
+                        yield conn
+                    require_acked([self], [await _async_ack(client, self, conn)])
+
+    async def ack(self, *, conn: AsyncJoinable) -> None:
+        """Ack the job in the caller's transaction. See `RunningJob.ack`."""
+        client, _ = require_context(self._context)
+        require_acked([self], [await _async_ack(client, self, conn)])
+        self._transaction.record(ACK_SENT)
+
+    async def child_results(self) -> list[Child]:
+        """Return the outcomes of the job's children. See `RunningJob.child_results`."""
+        client, _ = require_context(self._context)
+        return await client.child_results(self.job_id, conn=self._transaction.conn)
+
+
+class AsyncBatch(tuple[AsyncRunningJob, ...]):
+    """Claimed jobs of one queue, as passed to a coroutine batch handler."""
+
+    __slots__ = ()
+
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+        """Open a transaction that also acks every job. See `Batch.transaction`."""
+        client, call_timeout = require_context(self[0]._context)
+        async with database_of(client).borrow() as conn:
+            with job_transaction(self, conn, call_timeout) as handler_block:
+                async with conn.transaction():
+                    with handler_block:
+                        yield conn
+                    require_acked(self, await _async_ack_batch(client, self, conn))
+
+
+def job_factory(client: Client | AsyncClient, call_timeout: CallTimeout) -> Callable[..., HeldJob]:
+    """Return the constructor of jobs whose transactions use `client`, which decides their class."""
+    if isinstance(client, Client):
+        return partial(RunningJob, _context=WorkerContext(client, call_timeout))
+    return partial(AsyncRunningJob, _context=WorkerContext(client, call_timeout))
+
+
+def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
+    """Return the kind of batch that matches the jobs' class."""
+    return Batch(jobs) if isinstance(jobs[0], RunningJob) else AsyncBatch(jobs)
 
 
 def _ack(client: Client, job: HeldJob, conn: Joinable) -> str:
@@ -176,4 +165,20 @@ def _ack_batch(client: Client, jobs: Batch, conn: Joinable) -> list[str]:
         return [row.outcome for row in client.ack_many(*ids_and_tokens(jobs), conn=conn)]
     # Rows must be locked in id order.
     outcomes = {job.key: _ack(client, job, conn) for job in sorted(jobs, key=lambda j: j.key)}
+    return [outcomes[job.key] for job in jobs]
+
+
+async def _async_ack(client: AsyncClient, job: HeldJob, conn: AsyncJoinable) -> str:
+    if (keep_done := job._transaction.keep_done) is None:
+        return await client.ack(*job.key, conn=conn)
+    return await client.ack_and_keep(*job.key, keep_done, conn=conn)
+
+
+async def _async_ack_batch(client: AsyncClient, jobs: AsyncBatch, conn: AsyncJoinable) -> list[str]:
+    if all(job._transaction.keep_done is None for job in jobs):
+        return [row.outcome for row in await client.ack_many(*ids_and_tokens(jobs), conn=conn)]
+    # Rows must be locked in id order.
+    outcomes = {
+        job.key: await _async_ack(client, job, conn) for job in sorted(jobs, key=lambda j: j.key)
+    }
     return [outcomes[job.key] for job in jobs]

@@ -1,18 +1,19 @@
-"""Converts a handler's return value or exception into settlements."""
+"""Converts a handler's return value or exception into settlements, and those into outcomes."""
 
 from __future__ import annotations
 
 import inspect
+import logging
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Literal, TypeAlias
 
 from ...models import Unreadable
-from .._durations import checked_delay
+from .._runtime._log import log_job
 from ._consumers import AnyConsumer, BatchConsumer
 from ._error_text import error_text, reason_text, type_name
-from ._jobs import HeldJob
+from ._held_job import ACK_COMMITTED, NO_ACK, HeldJob, checked_delay
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 
@@ -63,13 +64,8 @@ class Settlement:
 
     @property
     def resent(self) -> bool:
-        """Whether a missing job means that an earlier call settled it, and not its handler."""
-        return self.in_doubt and not self.job._transaction.committing
-
-    @property
-    def headline(self) -> str:
-        """The first line of the error."""
-        return (self.error or "").partition("\n")[0]
+        """Whether an earlier call may have settled the job, and its handler cannot have."""
+        return self.in_doubt and self.job._transaction.ack is NO_ACK
 
 
 def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:
@@ -130,16 +126,13 @@ def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
     return [Settlement(job, "release") for job in jobs]
 
 
-def left_to_expire(jobs: Iterable[HeldJob], reason: str) -> list[Settlement]:
-    """Return settlements that stop the renewal of the leases and send nothing."""
-    return [Settlement(job, "abandon", reason) for job in jobs]
-
-
 def _acked(job: HeldJob, result: object) -> Settlement:
-    if job._transaction.committing and not job._transaction.committed:
-        # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
-        return Settlement(job, "retry", NOT_COMMITTED)
-    return Settlement(job, "ack", result=None if job._transaction.committed else result)
+    if (ack := job._transaction.ack) is NO_ACK:
+        return Settlement(job, "ack", result=result)
+    if ack is ACK_COMMITTED:
+        return Settlement(job, "ack")
+    # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
+    return Settlement(job, "retry", NOT_COMMITTED)
 
 
 def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
@@ -153,7 +146,7 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 
 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
-    if job._transaction.committed:
+    if job._transaction.ack is ACK_COMMITTED:
         return Settlement(job, "ack", error=error_text(error))
     match error:
         case Retry():
@@ -168,3 +161,30 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
     fatal = consumer._for_job(job).dead_letter_on
     verb: Verb = "dead_letter" if isinstance(error, fatal) else "retry"
     return Settlement(job, verb, error_text(error))
+
+
+def outcome(settlement: Settlement) -> str:
+    """Return the settlement's outcome: acked, retried, dead, released or lost."""
+    response = settlement.response
+    ack = settlement.job._transaction.ack
+    if ack is not NO_ACK and (ack is ACK_COMMITTED or response == "gone"):
+        # The handler's own transaction acked the job, whatever the worker sent afterwards.
+        return "acked"
+    if response == "retried" and settlement.job.attempt >= settlement.job.max_attempts:
+        return "dead"  # the response to a resent retry
+    return "lost" if response is None or response == "gone" else response
+
+
+def log_outcome(settlement: Settlement, outcome: str) -> None:
+    """Log the outcome unless it is an ordinary ack or release."""
+    job, reason = settlement.job, (settlement.error or "").partition("\n")[0]
+    if outcome == "lost" and settlement.verb == "abandon":
+        log_job(logging.WARNING, job, "%s", reason)
+    elif outcome == "lost":
+        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, settlement.response)
+    elif outcome == "dead":
+        log_job(logging.ERROR, job, "dead-lettered: %s", reason)
+    elif outcome == "retried":
+        log_job(logging.WARNING, job, "will be retried: %s", reason)
+    elif outcome == "acked" and settlement.error not in (None, NOT_COMMITTED):
+        log_job(logging.ERROR, job, "handler failed after the ack: %s", reason)

@@ -1,24 +1,19 @@
-"""The state and checks behind `job.transaction()`, shared by sync and async jobs."""
+"""The steps and checks behind `job.transaction()`, shared by sync and async jobs."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
-from datetime import timedelta
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, NamedTuple, TypeVar
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from typing import Generic, NamedTuple, TypeVar
 
 import psycopg
 from psycopg.pq import TransactionStatus
 
 from ..._db._conninfo import AnyConnection
-from ..._db._socket_abort import AbortableConnection
 from ...errors import Closed, InvalidState, LeaseLost
 from .._runtime._call_timeout import Call, CallTimeout
 from .._runtime._outage import UNREACHABLE
-
-if TYPE_CHECKING:
-    from ._jobs import HeldJob
+from ._held_job import ACK_COMMITTED, ACK_SENT, NO_ACK, HeldJob, TransactionState
 
 ClientT = TypeVar("ClientT")
 
@@ -37,46 +32,15 @@ def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[Cli
     return context
 
 
-@dataclass(slots=True, eq=False)
-class TransactionState:
-    """The progress of the handler's transaction that acks a job."""
-
-    setup: ClassVar[bytes] = b""
-    """A statement to run before the transaction locks the job's row."""
-    abortable: AbortableConnection | None = None
-    conn: Any = None
-    """The transaction's connection while it is open."""
-    committing: bool = False
-    """The ack may have been committed, so a missing job does not imply a lost lease."""
-    committed: bool = False
-    """The ack is known to have been committed."""
-    keep_done: timedelta | None = None
-    """The argument of `keep_for`, which applies to any ack of this attempt."""
-
-
 @contextmanager
-def committing(states: Collection[TransactionState]) -> Iterator[None]:
-    """Record in `states` the progress of the ack and commit that run inside this context."""
-    for state in states:
-        state.committing = True
-    try:
-        yield
-    except BaseException as error:
-        # After a connection error the commit may have succeeded. If it did, the worker's settlement
-        # returns `gone`.
-        if not isinstance(error, UNREACHABLE):
-            for state in states:
-                state.committing = False
-        raise
-    for state in states:
-        state.committed = True
-
-
-@contextmanager
-def abortable(
+def job_transaction(
     jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout
-) -> Iterator[Call]:
-    """Register the jobs' transaction, so that the worker can abort it if the handler times out."""
+) -> Iterator[AbstractContextManager[None]]:
+    """Track a transaction on `conn` that acks the jobs, and let the worker abort it on a timeout.
+
+    Open the transaction inside this context. Run the handler's block in the context that this one
+    yields, and then send the ack.
+    """
     if any(job._transaction.abortable is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
         raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
@@ -88,14 +52,17 @@ def abortable(
             # connection to abort.
             if lost := next((job for job in jobs if job.lost), None):
                 raise _lease_lost(lost, "job.lost was set before the transaction began.")
-            yield call
+            with ExitStack() as after_commit:
+                yield _handler_block(jobs, call, conn, after_commit)
         finally:
             for job in jobs:
                 job._transaction.abortable = job._transaction.conn = None
 
 
 @contextmanager
-def handler_block(call: Call, conn: AnyConnection) -> Iterator[None]:
+def _handler_block(
+    jobs: Collection[HeldJob], call: Call, conn: AnyConnection, after_commit: ExitStack
+) -> Iterator[None]:
     """Suspend the call timeout for the handler's block, which must not end the transaction."""
     call.pause()
     try:
@@ -112,6 +79,25 @@ def handler_block(call: Call, conn: AnyConnection) -> Iterator[None]:
             "the handler ended the job's transaction",
             hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
         )
+    after_commit.enter_context(_committing([job._transaction for job in jobs]))
+
+
+@contextmanager
+def _committing(states: Collection[TransactionState]) -> Iterator[None]:
+    """Record in `states` the progress of the ack and commit that run inside this context."""
+    for state in states:
+        state.record(ACK_SENT)
+    try:
+        yield
+    except BaseException as error:
+        # After a connection error the commit may have succeeded. If it did, the worker's settlement
+        # returns `gone`.
+        if not isinstance(error, UNREACHABLE):
+            for state in states:
+                state.record(NO_ACK)
+        raise
+    for state in states:
+        state.record(ACK_COMMITTED)
 
 
 def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:

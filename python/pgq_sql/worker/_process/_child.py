@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import json
+import logging
 import operator
 import os
 import queue
@@ -23,22 +25,23 @@ from multiprocessing import current_process, spawn
 from multiprocessing.connection import Connection
 from typing import Any
 
-from ...client import AsyncClient
+from ...client import AsyncClient, Client
 from ...client._internal import database_of, for_handlers
+from ...models import Unreadable
 from .._handlers import _django
-from .._handlers._async_jobs import AsyncBatch, AsyncRunningJob
 from .._handlers._consumers import Consumers
 from .._handlers._error_text import error_text
-from .._handlers._jobs import Batch, HeldJob, Lost, RunningJob
-from .._handlers._settlements import from_unreadable
-from .._handlers._transaction import TransactionState, WorkerContext
-from .._runners._threads import call_handler
+from .._handlers._held_job import Lost, TransactionState
+from .._handlers._invoke import call_handler
+from .._handlers._jobs import batch_of, job_factory
+from .._handlers._settlements import Settlement, from_unreadable
 from .._runtime._call_timeout import CallTimeout
+from .._runtime._encoded import Encoded
+from .._runtime._log import log_job
 from .._runtime._signals import STOP_SIGNALS, handle_signals
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
 from ._application import Application
-from ._json import decode, encode_result
 from ._logs import forward_logs
 
 CONNECTIONS = 8
@@ -93,7 +96,7 @@ class Parent:
             self._pipe.send(message)
 
     def record(self, key: tuple[int, int], name: str, value: object) -> None:
-        """Set a field of the parent's `TransactionState`, and wait so that it precedes a commit."""
+        """Set a field of the parent's `TransactionState`. Return only when the parent has it."""
         with self._recording:
             if key in self.lost:
                 self.send("transaction", key, name, value)
@@ -124,7 +127,7 @@ class Parent:
 
 
 class SharedTransactionState(TransactionState):
-    """Reports the progress of the ack to the parent, which would otherwise see a lost lease."""
+    """Tells the parent about an ack before its commit, which would look like a lost lease."""
 
     # The statement of a killed child would otherwise run on and keep the job's row locked. A server
     # on Windows rejects the setting.
@@ -136,7 +139,7 @@ class SharedTransactionState(TransactionState):
         self._record = record
 
     def __setattr__(self, name: str, value: object) -> None:
-        shared = name in ("committing", "committed", "keep_done")
+        shared = name in ("ack", "keep_done")
         if shared and value != getattr(self, name, value):
             self._record(name, value)
         super().__setattr__(name, value)
@@ -151,13 +154,10 @@ class Handlers:
         self._parent = parent
         self._consumers = Consumers(application.consumers)
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
-        self._context = WorkerContext(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
-        self._job: Callable[..., HeldJob] = RunningJob
-        self._batch: Callable[[Any], Sequence[HeldJob]] = Batch
+        self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
         run: Callable[..., object] = operator.call
         if isinstance(client, AsyncClient):
             run = partial(_run_in_loop, stack.enter_context(asyncio.Runner()))
-            self._job, self._batch = AsyncRunningJob, AsyncBatch
             self._consumers |= {
                 name: replace(one, handler=partial(run, _django.call_async, one.handler))
                 for name, one in self._consumers.items()
@@ -175,11 +175,10 @@ class Handlers:
         parent, jobs, settlements = self._parent, [], []
         parent.send("started")
         for row in rows:
-            job = self._job(
-                *(decode(self._client, column) for column in row),
+            job = self._make_job(
+                *(_decode(self._client, column) for column in row),
                 lost=parent.lost[row[:2]],
                 _transaction=SharedTransactionState(partial(parent.record, row[:2])),
-                _context=self._context,
             )
             if failure := from_unreadable(job):
                 settlements.append(failure)
@@ -187,11 +186,11 @@ class Handlers:
                 jobs.append(job)
         if jobs:
             settlements += call_handler(
-                self._consumers[jobs[0].queue], self._batch(jobs), lambda _: parent.send("returned")
+                self._consumers[jobs[0].queue], batch_of(jobs), partial(parent.send, "returned")
             )
         parent.finish(
             [
-                (one.job.key, one.verb, one.error, one.delay, encode_result(self._client, one))
+                (one.job.key, one.verb, one.error, one.delay, _encode_result(self._client, one))
                 for one in settlements
             ]
         )
@@ -204,3 +203,24 @@ def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments:
 
     # Each call gets its own context variables, as a task of an AsyncWorker does.
     return loop.run(call(), context=copy_context())
+
+
+def _decode(client: Client | AsyncClient, value: object) -> object:
+    """Decode a column of a claimed job if it is JSON."""
+    if not isinstance(value, Encoded):
+        return value
+    try:
+        return (database_of(client).loads or json.loads)(value.text)
+    except Exception as error:
+        return Unreadable(value.text, error)
+
+
+def _encode_result(client: Client | AsyncClient, settlement: Settlement) -> Encoded | None:
+    """Encode the settlement's result, or drop it if the client cannot."""
+    if settlement.result is None:
+        return None
+    try:
+        return Encoded(database_of(client).encode(settlement.result))
+    except Exception:
+        log_job(logging.WARNING, settlement.job, "result dropped: not JSON serializable")
+        return None

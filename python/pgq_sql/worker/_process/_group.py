@@ -11,7 +11,7 @@ from multiprocessing import Pipe, spawn
 from subprocess import DEVNULL, Popen, TimeoutExpired
 from typing import Any
 
-# A thread of the child could not do this while a handler holds the GIL.
+# The monitor is a process, because a thread of the child cannot run while a handler holds the GIL.
 MONITOR = """\
 import os, time
 while os.getppid() == {parent}: time.sleep(0.2)

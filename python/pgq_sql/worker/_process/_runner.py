@@ -17,9 +17,14 @@ from typing import Any, Self
 
 from ...errors import InvalidArgument, InvalidState
 from ...models import Job
+from .._handlers._held_job import NO_ACK
 from .._handlers._settlements import Settlement, from_exception, released
 from .._options import Options
-from .._runners._call import RunnerEvents, Unit
+from .._runners._call import (
+    UNSETTLED,
+    HandlerCall,
+    RunnerEvents,
+)
 from .._runtime._log import log
 from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
@@ -51,7 +56,6 @@ class ProcessRunner:
         if os.name != "posix":
             raise InvalidArgument("processes requires a POSIX system, such as Linux or macOS")
         self._max_jobs = options.max_jobs_per_process or math.inf
-        self._consumers = application.consumers
         self._load = application.loader()
         self._preparation = spawn.get_preparation_data("pgq-handler")
         self._preparation["authkey"] = bytes(self._preparation["authkey"])
@@ -62,8 +66,7 @@ class ProcessRunner:
         self._closed = threading.Event()
         self._children: set[ProcessGroup] = set()
         self._ready: set[ProcessGroup] = set()
-        # Keyed by id(unit). The lock keeps `cancel` from killing a child during its next call.
-        self._running: dict[int, ProcessGroup] = {}
+        # Guards `call.executor`, so that `cancel` cannot kill a child during its next call.
         self._lock = threading.Lock()
         self._threads = [
             threading.Thread(target=self._supervise, name=f"pgq-process-{n + 1}", daemon=True)
@@ -85,14 +88,14 @@ class ProcessRunner:
         for _ in range(min(count, len(self._threads) - self._wakeups.qsize())):
             self._wakeups.put(None)
 
-    def cancel(self, unit: Unit) -> None:
-        if id(unit) in self._events.unsettled and all(job._transaction.committing for job in unit):
+    def cancel(self, call: HandlerCall) -> None:
+        if call.state is UNSETTLED and all(job._transaction.ack is not NO_ACK for job in call.jobs):
             return  # the lease ended with the handler's own ack, so the handler may continue
         with self._lock:
-            if child := self._running.get(id(unit)):
-                child.kill()
+            if call.executor is not None:
+                call.executor.kill()
 
-    def replace(self, unit: Unit) -> bool:  # noqa: ARG002
+    def replace(self, call: HandlerCall) -> bool:  # noqa: ARG002
         return False
 
     def close(self, timeout: float) -> None:
@@ -141,18 +144,19 @@ class ProcessRunner:
         child.kill()
 
     def _serve(self, child: ProcessGroup) -> None:
-        """Pass units to the child until it ends or must be replaced."""
+        """Pass calls to the child until it ends or must be replaced."""
         jobs_left, restart_at = self._max_jobs, time.monotonic() + self._restart_pause
         self._ready.add(child)
         self._events.slot_added()
         try:
             while child in self._ready and not self._closed.is_set():
-                if (unit := self._events.start_next()) is not None:
-                    settlements = self._call(child, unit)
-                    jobs_left -= len(unit)
+                if (call := self._events.start_next()) is not None:
+                    settlements = self._call(child, call)
+                    jobs_left -= len(call.jobs)
                     if child.killed or jobs_left <= 0:
-                        self._ready.discard(child)  # before the dispatcher sees a free slot
-                    self._events.finished(unit, settlements)
+                        # Remove the slot first, so that the dispatcher claims no job for it.
+                        self._ready.discard(child)
+                    self._events.finished(call, settlements)
                 elif _receive(child, 0) is None:
                     with suppress(queue.Empty):
                         self._wakeups.get(timeout=CHECK_INTERVAL)
@@ -167,12 +171,12 @@ class ProcessRunner:
                 _receive(child)
         child.close(deadline - time.monotonic())
 
-    def _call(self, child: ProcessGroup, unit: Unit) -> list[Settlement]:
-        jobs = {job.key: job for job in unit}
+    def _call(self, child: ProcessGroup, call: HandlerCall) -> list[Settlement]:
+        jobs = {job.key: job for job in call.jobs}
         held, started = set(jobs), False
-        self._running[id(unit)] = child
+        call.executor = child
         try:
-            child.send("call", [_columns(job) for job in unit])
+            child.send("call", [_columns(job) for job in call.jobs])
             while True:
                 match _receive(child):
                     case ("started",):
@@ -181,26 +185,27 @@ class ProcessRunner:
                         setattr(jobs[key]._transaction, name, value)
                         child.send("recorded")
                     case ("returned",):
-                        self._events.returned(unit)
+                        self._events.returned(call)
                     case "finished", rows:
                         return [Settlement(jobs[key], *rest) for key, *rest in rows]
                 if lost := {key for key in held if jobs[key].lost}:
                     held -= lost
                     child.send("lost", lost)
                     if not held:
-                        self.cancel(unit)  # the worker's call may have preceded this method
+                        # The worker may have called `cancel` before `executor` was set.
+                        self.cancel(call)
                 if child.killed:
-                    return released(unit)
+                    return released(call.jobs)
         except EOFError:
             cancelled = child.killed
             error = ChildProcessError(f"the handler's process {child.close(EXIT_TIMEOUT)}")
             if cancelled or not started:
-                return released(unit)
-            return from_exception(self._consumers[unit[0].queue], unit, error)
+                return released(call.jobs)
+            return from_exception(call.consumer, call.jobs, error)
         finally:
-            self._events.returned(unit)
+            self._events.returned(call)
             with self._lock:
-                del self._running[id(unit)]
+                call.executor = None
 
 
 def _receive(child: ProcessGroup, timeout: float = CHECK_INTERVAL) -> Any:

@@ -1,34 +1,65 @@
-"""The interface between the dispatcher and the runners."""
+"""A handler call, and the interface between the dispatcher and the runners."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
-from typing import Protocol, TypeAlias
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Any, Protocol
 
-from .._handlers._jobs import HeldJob
+from .._handlers._consumers import AnyConsumer
+from .._handlers._held_job import HeldJob
 from .._handlers._settlements import Settlement
 
-Unit: TypeAlias = Sequence[HeldJob]
-"""The jobs of one handler call: a single job or a batch."""
+
+class CallState(Enum):
+    """The state of a handler call. Only `HandlerCalls` changes it, under its lock."""
+
+    UNSETTLED = auto()
+    """The call waits or runs, and its jobs have no settlements yet."""
+    SETTLED = auto()
+    """The jobs have their settlements. If the handler still runs, its result will be ignored."""
+    STUCK = auto()
+    """The handler did not stop after its timeout, and still occupies a slot."""
+    ABANDONED = auto()
+    """The handler did not stop after its timeout, and the runner has replaced its slot."""
+
+
+UNSETTLED, SETTLED, STUCK, ABANDONED = CallState  # faster to read than the class's attributes
+
+
+@dataclass(slots=True, eq=False)
+class HandlerCall:
+    """One call of a handler, with a single job or a batch."""
+
+    consumer: AnyConsumer
+    jobs: Sequence[HeldJob]
+    state: CallState = UNSETTLED
+    started_at: float | None = None
+    """The monotonic time of the handler's start. It is reset when the run time is recorded."""
+    deadline: float = math.inf
+    """The monotonic time at which the timeout, or the grace period after it, ends."""
+    executor: Any = None
+    """The thread, task or child process that runs the handler. Only the runner uses this."""
+    cancelled: bool = False
+    """Whether the runner has cancelled the task."""
 
 
 class RunnerEvents(Protocol):
     """The calls that a runner makes to the worker, from any thread."""
 
-    unsettled: dict[int, Unit]
-    """The units that have no settlements yet, by `id(unit)`. A runner only reads this."""
-
     def slot_added(self) -> None:
         """Report that the runner's `slots` has increased."""
 
-    def start_next(self) -> Unit | None:
-        """Return the next waiting unit, if any. The runner must call its handler at once."""
+    def start_next(self) -> HandlerCall | None:
+        """Return the next waiting call, if any. The runner must call its handler at once."""
 
-    def returned(self, unit: Unit) -> None:
-        """Stop the unit's timeout, because its handler has returned or raised."""
+    def returned(self, call: HandlerCall) -> None:
+        """Stop the call's timeout, because its handler has returned or raised."""
 
-    def finished(self, unit: Unit, settlements: Sequence[Settlement]) -> None:
-        """Report one settlement for each job of a unit whose handler has returned."""
+    def finished(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        """Report one settlement for each job of a call whose handler has returned."""
 
 
 class Runner(Protocol):
@@ -40,12 +71,12 @@ class Runner(Protocol):
         ...
 
     def wake(self, count: int) -> None:
-        """Start up to `count` additional waiting units."""
+        """Start up to `count` additional waiting calls."""
 
-    def cancel(self, unit: Unit) -> None:
-        """Stop the unit's handler if it is running and can be stopped."""
+    def cancel(self, call: HandlerCall) -> None:
+        """Stop the call's handler if it is running and can be stopped."""
 
-    def replace(self, unit: Unit) -> bool:
+    def replace(self, call: HandlerCall) -> bool:
         """Free the slot of a handler that `cancel` did not stop. Return False if impossible."""
         ...
 

@@ -4,35 +4,32 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any, Self
 
-from .._handlers import _django
-from .._handlers._consumers import AnyConsumer, BatchConsumer
-from .._handlers._settlements import from_exception, from_result, released
-from ._call import RunnerEvents, Unit
+from .._handlers._invoke import call_async_handler
+from ._call import HandlerCall, RunnerEvents
 
 
 class AsyncRunner:
     """A `Runner` with one task per handler call.
 
-    A task takes its unit when it first runs, so the worker can release units that wait for a
+    A task takes its call when it first runs, so the worker can release calls that wait for a
     blocked loop. The `Runner` methods run in the worker's threads, and the rest in the loop.
     """
 
     _events: RunnerEvents
 
-    def __init__(self, slots: int, consumers: Mapping[str, AnyConsumer]) -> None:
+    def __init__(self, slots: int) -> None:
         self.slots = slots
-        self._consumers = consumers
         self._loop = asyncio.get_running_loop()
         self._wanted = 0
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
-        # These are keyed by id(unit).
-        self._running: dict[int, asyncio.Task[Any]] = {}
-        self._cancelled: set[int] = set()
+        # The tasks that are running a handler, including abandoned ones.
+        self._running: set[asyncio.Task[Any]] = set()
 
     def start(self, events: RunnerEvents) -> Self:
         """Set the receiver of this runner's events."""
@@ -42,13 +39,13 @@ class AsyncRunner:
     def wake(self, count: int) -> None:
         self._call_in_loop(self._start_tasks, count)
 
-    def cancel(self, unit: Unit) -> None:
-        self._call_in_loop(self._cancel, unit)
+    def cancel(self, call: HandlerCall) -> None:
+        self._call_in_loop(self._cancel, call)
 
-    def replace(self, unit: Unit) -> bool:
-        if id(unit) not in self._cancelled:
+    def replace(self, call: HandlerCall) -> bool:
+        if (task := call.executor) is None or not call.cancelled:
             return False  # the loop is blocked, so another task could not run either
-        self._call_in_loop(self._free_slot, self._running[id(unit)])
+        self._call_in_loop(self._free_slot, task)
         return True
 
     def close(self, timeout: float) -> None:
@@ -56,13 +53,13 @@ class AsyncRunner:
 
     def interrupt(self) -> None:
         """Cancel the handler that is blocking the loop, if any. Call this in a signal handler."""
-        if asyncio.current_task(self._loop) in self._running.values():
+        if asyncio.current_task(self._loop) in self._running:
             raise asyncio.CancelledError
 
     async def wait_closed(self, timeout: float) -> None:
         """Wait up to `timeout` seconds for the remaining tasks."""
         self._wanted = 0
-        if tasks := {*self._tasks, *self._running.values()}:
+        if tasks := self._tasks | self._running:
             await asyncio.wait(tasks, timeout=timeout)
 
     def _call_in_loop(self, function: Callable[..., None], *arguments: object) -> None:
@@ -82,29 +79,23 @@ class AsyncRunner:
         self._tasks.discard(task)
         self._start_tasks()
 
-    def _cancel(self, unit: Unit) -> None:
-        if (task := self._running.get(id(unit))) and id(unit) not in self._cancelled:
-            self._cancelled.add(id(unit))
-            task.cancel()
+    def _cancel(self, call: HandlerCall) -> None:
+        if call.executor is not None and not call.cancelled:
+            call.cancelled = True
+            call.executor.cancel()
 
     async def _run_next(self) -> None:
         task = asyncio.current_task()
-        if task is None or (unit := self._events.start_next()) is None:
+        if task is None or (call := self._events.start_next()) is None:
             return
-        self._running[id(unit)] = task
-        consumer = self._consumers[unit[0].queue]
-        try:
-            work = unit if isinstance(consumer, BatchConsumer) else unit[0]
-            result = await _django.call_async(
-                consumer.handler, work, returned=lambda: self._events.returned(unit)
-            )
-            settlements = from_result(consumer, unit, result)
-        except BaseException as error:
-            ours = id(unit) in self._cancelled and issubclass(type(error), asyncio.CancelledError)
-            settlements = released(unit) if ours else from_exception(consumer, unit, error)
-        del self._running[id(unit)]
-        self._cancelled.discard(id(unit))
-        self._events.finished(unit, settlements)
+        call.executor = task
+        self._running.add(task)
+        settlements = await call_async_handler(
+            call.consumer, call.jobs, lambda: self._events.returned(call), lambda: call.cancelled
+        )
+        call.executor = None
+        self._running.remove(task)
+        self._events.finished(call, settlements)
 
 
 def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
@@ -113,21 +104,13 @@ def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:
     done: asyncio.Future[None] = loop.create_future()
 
     def run() -> None:
-        error: BaseException | None = None
+        resolve = partial(done.set_result, None)
         try:
             function()
-        except BaseException as raised:
-            error = raised
+        except BaseException as error:
+            resolve = partial(done.set_exception, error)
         with suppress(RuntimeError):  # the loop is closed
-            loop.call_soon_threadsafe(resolve, error)
-
-    def resolve(error: BaseException | None) -> None:
-        if done.done():
-            return
-        if error is None:
-            done.set_result(None)
-        else:
-            done.set_exception(error)
+            loop.call_soon_threadsafe(lambda: None if done.done() else resolve())
 
     threading.Thread(target=run, name=name, daemon=True).start()
     return done

@@ -51,7 +51,7 @@ class CallTimeout:
     """
 
     def __init__(self, watchdog: Watchdog, seconds: float) -> None:
-        self._watchdog = watchdog
+        self.watchdog = watchdog
         self._seconds = seconds
         self._calls: set[Call] = set()
         self._lock = threading.Lock()
@@ -65,7 +65,7 @@ class CallTimeout:
 
     def _wake_by(self, deadline: float) -> None:
         if not self._in_child:
-            self._watchdog.wake_by(deadline)
+            self.watchdog.wake_by(deadline)
 
     @contextmanager
     def guard(self, conn: AnyConnection, timeout: float = math.inf) -> Iterator[Call]:
@@ -76,13 +76,13 @@ class CallTimeout:
             with self._lock:
                 self._calls.add(call)
             self._wake_by(call.deadline)
-            if self._watchdog.aborting:
+            if self.watchdog.aborting:
                 # The watchdog thread may already have exited.
                 abortable.abort(immediately=True)
             try:
                 yield call
             except psycopg.OperationalError as error:
-                if abortable.aborted and self._watchdog.aborting:
+                if abortable.aborted and self.watchdog.aborting:
                     raise NoResponse("the worker is stopping") from error
                 if abortable.aborted:
                     raise NoResponse(f"no response within {seconds:g} s") from error
@@ -94,8 +94,8 @@ class CallTimeout:
     def _abort_overdue(self, now: float) -> float:
         with self._lock:
             for call in self._calls:
-                if call.deadline <= now or self._watchdog.aborting:
-                    call.abortable.abort(immediately=self._watchdog.aborting)
+                if call.deadline <= now or self.watchdog.aborting:
+                    call.abortable.abort(immediately=self.watchdog.aborting)
             return min(
                 (call.deadline for call in self._calls if call.deadline > now), default=math.inf
             )

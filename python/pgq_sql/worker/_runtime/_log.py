@@ -23,10 +23,10 @@ def _escaped(found: re.Match[str]) -> str:
 
 
 def _escape_controls(record: logging.LogRecord) -> bool:
-    # logging reports a formatting error in a handler, but would propagate one from a filter.
+    # Leave a formatting error to the log handler: raised here, it would reach the caller.
     with suppress(Exception):
         message, count = CONTROLS.subn(_escaped, record.getMessage())
-        # Other records keep their template, by which error trackers group them.
+        # Change the record only if necessary: error trackers group records by their template.
         if count:
             record.msg, record.args = message, ()
     return True

@@ -48,13 +48,9 @@ class Outage:
         self._lock = threading.Lock()
         self._failures: dict[str, int] = {}
         self._since = 0.0
-        self._cause: str | None = None
-        self._logged_at: dict[str, float] = {}
-
-    @property
-    def cause(self) -> str | None:
+        self.cause: str | None = None
         """The most recent error of the current outage, or None if there is no outage."""
-        return self._cause
+        self._logged_at: dict[str, float] = {}
 
     def failed(self, component: str, error: BaseException) -> float:
         """Record a failure and return the number of seconds to wait before retrying."""
@@ -71,7 +67,7 @@ class Outage:
                 self._log.warning("database still unavailable: %s", cause)
             else:
                 self._log.debug("%s: %s", component, cause)
-            self._cause = cause
+            self.cause = cause
             failures = self._failures[component] = self._failures.get(component, 0) + 1
         pause = self._timings.first_backoff * 2 ** (min(failures, 10) - 1)
         return jittered(min(pause, self._timings.max_backoff))
@@ -82,6 +78,6 @@ class Outage:
             return
         with self._lock:
             if self._failures.pop(component, None) is not None and not self._failures:
-                self._cause = None
+                self.cause = None
                 seconds = time.monotonic() - self._since
                 self._log.info("database available again after %.1f s", seconds)

@@ -1,13 +1,45 @@
-"""A timer thread that enforces deadlines while other threads are blocked on the database."""
+"""A wakeup for signal handlers, and a thread that enforces deadlines while others are blocked."""
 
 from __future__ import annotations
 
 import math
+import queue
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 
-from .._wakeup import Bell
+# Python runs signal handlers only while the main thread executes. A signal does not interrupt a
+# wait if it arrives just before the thread blocks, or is delivered to another thread.
+SIGNAL_CHECK_INTERVAL = 0.25
+
+
+class Bell:
+    """Wakes one waiting thread. Any thread or signal handler can call `ring`.
+
+    A wakeup stays pending until `wait` consumes it. A Condition would lose the wakeup if a signal
+    handler interrupted the waiting thread between its last check and its wait.
+    """
+
+    __slots__ = ("_rings",)
+
+    def __init__(self) -> None:
+        # SimpleQueue is the only primitive whose put() is documented to be reentrant with get().
+        self._rings: queue.SimpleQueue[None] = queue.SimpleQueue()
+
+    def ring(self) -> None:
+        """Wake the thread. Change the state that it checks before calling this."""
+        if self._rings.empty():
+            self._rings.put(None)
+
+    def wait(self, seconds: float = math.inf) -> None:
+        """Wait up to `seconds` for a wakeup. This can return early, so call it in a loop."""
+        if threading.current_thread() is threading.main_thread():
+            seconds = min(seconds, SIGNAL_CHECK_INTERVAL)
+        with suppress(queue.Empty):
+            self._rings.get(
+                timeout=None if seconds == math.inf else min(seconds, threading.TIMEOUT_MAX)
+            )
 
 
 class Watchdog:

@@ -1,0 +1,47 @@
+"""Calls a handler and returns the settlements. Every runner calls its handlers through here."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Callable, Sequence
+
+from . import _django
+from ._consumers import AnyConsumer, BatchConsumer
+from ._held_job import HeldJob
+from ._settlements import Settlement, from_exception, from_result, released
+
+
+def call_handler(
+    consumer: AnyConsumer, jobs: Sequence[HeldJob], returned: Callable[[], None]
+) -> list[Settlement]:
+    """Call a synchronous handler, and call `returned` as soon as it ends."""
+    try:
+        try:
+            work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
+            result = _django.call(consumer.handler, work)
+        finally:
+            returned()
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
+        return from_result(consumer, jobs, result)
+    except BaseException as error:
+        return from_exception(consumer, jobs, error)
+
+
+async def call_async_handler(
+    consumer: AnyConsumer,
+    jobs: Sequence[HeldJob],
+    returned: Callable[[], None],
+    cancelled: Callable[[], bool],
+) -> list[Settlement]:
+    """Like `call_handler`. The jobs are released if the worker has `cancelled` the coroutine."""
+    try:
+        work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
+        result = await _django.call_async(consumer.handler, work, returned=returned)
+        return from_result(consumer, jobs, result)
+    except BaseException as error:
+        if cancelled() and issubclass(type(error), asyncio.CancelledError):
+            return released(jobs)
+        return from_exception(consumer, jobs, error)

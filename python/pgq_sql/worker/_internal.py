@@ -1,0 +1,50 @@
+"""What the other packages of pgq_sql use of the worker besides its public names."""
+
+# ruff: noqa: F401
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
+from contextlib import AbstractContextManager
+from typing import Any
+
+from ..client import AsyncClient, Client
+from ._database._access import DatabaseAccess
+from ._database._leases import Leases
+from ._database._protocols import ClaimRequest
+from ._database._round_trip import RoundTrip
+from ._database._settler import Settler
+from ._handlers import _django
+from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
+from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
+from ._handlers._held_job import HeldJob
+from ._handlers._jobs import job_factory
+from ._handlers._settlements import Settlement, from_exception, from_result, outcome
+from ._runners._coroutines import in_thread
+from ._runtime._call_timeout import CallTimeout
+from ._runtime._encoded import Encoded, decoded, passing_json_through
+from ._runtime._log import log, log_job
+from ._runtime._outage import Outage
+from ._runtime._watchdog import Watchdog
+from ._worker import AsyncWorker, Worker
+
+
+class TaskRegistry(ABC):
+    """The base class of `Tasks`, which callers can accept without importing pydantic."""
+
+    @abstractmethod
+    def bind(self, client: Client | AsyncClient) -> AbstractContextManager[None]:
+        """Use another client until the block ends."""
+
+    @abstractmethod
+    def _uses(self, client: Client | AsyncClient) -> bool:
+        """Return whether the tasks enqueue through this client."""
+
+    @abstractmethod
+    def _handlers(self, is_async: bool) -> dict[str, Any]:
+        """Return the handlers of the tasks' queues."""
+
+    @abstractmethod
+    def _default_worker(self, queues: Iterable[str] | None) -> Worker | AsyncWorker:
+        """Return a worker of the kind that matches the client."""
