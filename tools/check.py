@@ -48,6 +48,7 @@ CHECKS = (
         tool("pyright", "--pythonpath", sys.executable, "tests/typing"),
         "correct the types",
     ),
+    Check("imports", tool("lint-imports", "--no-cache"), "follow the layers in .importlinter"),
     Check("client is fresh", python("tools/build_sync.py", "--check"), "make sync"),
     Check(
         "Python reference is fresh",
