@@ -70,8 +70,9 @@ lab: $(VENV)/.installed-dev ## run the slow tests and fault experiments: ARGS='w
 check: $(VENV)/.installed-node ## run the linters and type checkers, and verify generated files
 	@$(BIN)/python tools/check.py $(ARGS)
 
-sql: $(VENV)/.installed-dev ## build the installation files from sql/
+sql: $(VENV)/.installed-dev ## build the installation files and the Python description of sql/
 	$(BIN)/python tools/build_sql.py
+	$(BIN)/python tools/build_sql_interface.py
 
 sync: $(VENV)/.installed-dev ## generate the synchronous client from the asynchronous one
 	$(BIN)/python tools/build_sync.py

@@ -8,7 +8,8 @@ from typing import Any
 
 import psycopg
 
-from ._db._router_guard import REJECTION
+from ._options import OPTIONS
+from ._sql_interface import FUNCTIONS
 
 
 class PgqError(Exception):
@@ -153,57 +154,8 @@ _BY_SQLSTATE |= dict.fromkeys(("3F000", "42883"), VersionMismatch)
 
 MIGRATE = "Check the name of the schema, or run `pgq migrate` (--schema NAME)."
 
-# The release that added each public function that release 0001 does not have.
-_ADDED_IN = {
-    "count_dead_by_error": "0002",
-    "count_dead_letters": "0002",
-    "get_external_ids": "0002",
-    "get_job_by_external_id": "0002",
-    "get_job_errors": "0002",
-    "change_jobs": "0002",
-    "count_matching": "0002",
-    "find_jobs": "0002",
-    "explain_job": "0002",
-    "get_result": "0002",
-    "job_links": "0002",
-    "export_jobs": "0002",
-    "import_jobs": "0002",
-    "restore_job": "0002",
-    "dead_letter_job": "0002",
-    "discard_done": "0002",
-    "enqueue_outbox": "0002",
-    "deliver_outbox": "0002",
-    "release_dedup_key": "0002",
-    "sweep_queue": "0002",
-    "list_workers": "0002",
-    "min_client_version": "0002",
-    "ack_and_keep": "0002",
-    "claim_delay_ms": "0002",
-    "poll_queues": "0002",
-    "queue_series": "0002",
-    "raise_epoch": "0002",
-    "set_shard": "0002",
-    "set_storage": "0002",
-    "shard_number": "0002",
-    "report_worker": "0002",
-    "settle_and_claim": "0002",
-}
-
-# The keys of `options` that release 0002 added, and what each applies to.
-_OPTIONS_OF_0002 = {
-    "attempt": "jobs",
-    "child_results": "jobs",
-    "dedup_aligned": "jobs",
-    "dedup_offset": "jobs",
-    "external_id": "jobs",
-    "group_order": "queues",
-    "items": "batches",
-    "keep_done": "jobs",
-    "last_error": "jobs",
-    "max_backlog": "queues",
-    "max_run_time": "queues and jobs",
-    "suspended": "jobs",
-}
+ROUTER_REJECTION = "pgq_sql: conn= on a router: "
+"""Part of the error message with which a router rejects a call in the caller's transaction."""
 
 
 @contextmanager
@@ -229,7 +181,7 @@ def from_database(error: BaseException) -> PgqError | None:
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
     if sqlstate == "42883" and (missing := _missing_feature(message or "")):
         return missing
-    if sqlstate == "22P02" and REJECTION in (message or ""):
+    if sqlstate == "22P02" and ROUTER_REJECTION in (message or ""):
         return InvalidState(
             "conn= must not be connected to a router, because a rollback would not undo the call",
             hint="Omit conn=, pass a connection to the queue's shard, or use pgq_sql.outbox.",
@@ -252,12 +204,12 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
     if _BY_SQLSTATE.get(sqlstate) is VersionMismatch:
         return MIGRATE
     if sqlstate == UnknownOption.code:
-        for option, scope in _OPTIONS_OF_0002.items():
+        for name, option in OPTIONS.items():
             # A current schema raises the same error for an option of another function.
-            if detail == f'option "{option}"':
+            if detail == f'option "{name}"':
                 return (
-                    f"It applies to {scope} and requires schema release 0002. "
-                    "If the schema is older, run `pgq migrate`."
+                    f"It applies to {option.applies_to} and requires schema release "
+                    f"{option.release}. If the schema is older, run `pgq migrate`."
                 )
     if sqlstate == "22007" and "interval" in message and "infinity" in message:
         return "An infinite keep_done requires PostgreSQL 17 or later. Use a long duration."
@@ -266,11 +218,11 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
 
 def _missing_feature(message: str) -> VersionMismatch | None:
     """Return the exception for an undefined function that a later release provides."""
-    for function, release in _ADDED_IN.items():
+    for name, function in FUNCTIONS.items():
         # The server translates its message, but not the function's signature in it.
-        if f".{function}(" in message:
+        if function.release != "0001" and f".{name}(" in message:
             return VersionMismatch(
-                f"{function}() requires schema release {release} or later",
+                f"{name}() requires schema release {function.release} or later",
                 sqlstate="42883",
                 detail=message,
                 hint="Run `pgq migrate` (--schema NAME) to upgrade the schema.",

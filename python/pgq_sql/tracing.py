@@ -143,7 +143,7 @@ def _header_places(function: str, arguments: dict[str, object]) -> list[tuple[An
 
 
 def _nodes(tree: object) -> Iterator[dict[str, object]]:
-    """Yield the nodes of a tree that `trees.plain` has copied, each with the key `headers`."""
+    """Yield the nodes of a tree that `plain_tree` has copied, each with the key `headers`."""
     if isinstance(tree, dict):
         tree.setdefault("headers", None)
         yield tree

@@ -1,42 +1,95 @@
-"""Builds the `options` argument of the functions that add jobs."""
+"""Converts the keyword arguments of client methods to the arguments of SQL functions."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
+from typing import Any
 
+from .._options import JOB_OPTIONS, OPTIONS
+from .._sql_interface import FUNCTIONS
+from ..batches import BatchItem
 from ..errors import InvalidArgument
-from ._statements import adapted
+from ._statements import ADAPTERS, aware
 
-NAMES = (
-    "external_id",
-    "suspended",
-    "attempt",
-    "last_error",
-    "child_results",
-    "dedup_aligned",
-    "dedup_offset",
-    "keep_done",
-    "max_run_time",
-)
-"""The keyword arguments that SQL receives in `options`. Each scalar has an entry in `TYPES`."""
+# Outboxes and batch items also put arguments of `enqueue` into JSON.
+_TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in OPTIONS.items()}
 
 
-def job_options(options: object, **keywords: object) -> object:
-    """Return `options` with the keyword arguments that are not None added as JSON values."""
-    for name, given in keywords.items():
-        if given is None:
+def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, object]:
+    """Return a function's arguments from the `locals()` of its method.
+
+    The keywords for which the function has no argument are added to its `options`.
+    """
+    arguments = {name: given[name] for name in FUNCTIONS[function].arguments}
+    keywords = {
+        name: value
+        for name in OPTIONS
+        if (value := given.get(name)) is not None and name not in arguments
+    }
+    arguments["options"] = with_options(given["options"], keywords)
+    return arguments
+
+
+def with_options(options: object, keywords: Mapping[str, Any]) -> object:
+    """Return `options` with the keywords that are not None added as JSON values."""
+    for name, value in keywords.items():
+        if value is None:
             continue
         if not isinstance(options, Mapping | None):
             raise TypeError(f"options must be a mapping, not {type(options).__name__}")
         if options and name in options:
             raise InvalidArgument(f"{name} was given both as an argument and in options")
-        value = given if name in ("child_results", "items") else adapted(name, given)
-        if isinstance(value, timedelta):
-            # The view queue_options and the dashboard show this text.
-            unit = "microseconds" if value.microseconds else "seconds"
-            value = f"{value // timedelta(**{unit: 1})} {unit}"
-        elif isinstance(value, datetime):
-            value = value.isoformat()
-        options = {**(options or {}), name: value}
+        options = {**(options or {}), name: _keyword_to_json(name, value)}
     return options
+
+
+def _keyword_to_json(name: str, given: Any) -> object:
+    if name == "items":
+        return [_plain_item(item) for item in given]
+    if _TYPES[name] == "jsonb":
+        return given
+    value = ADAPTERS[_TYPES[name]](name, given)
+    if isinstance(value, timedelta):
+        # The view queue_options and the dashboard show this text.
+        unit = "microseconds" if value.microseconds else "seconds"
+        return f"{value // timedelta(**{unit: 1})} {unit}"
+    return value.isoformat() if isinstance(value, datetime) else value
+
+
+def _plain_item(item: object) -> object:
+    """Convert a `BatchItem` or None to a JSON value. The server rejects unknown keys."""
+    if item is None:
+        return None
+    if not isinstance(item, Mapping):
+        raise TypeError(f"an element of items must be a mapping, not {type(item).__name__}")
+    rest = dict(item)
+    known = {name: rest.pop(name) for name in item if name in BatchItem.__annotations__}
+    return with_options(rest, known)
+
+
+def plain_tree(tree: Mapping[str, object]) -> dict[str, object]:
+    """Convert the tree's options to JSON values. Payloads and headers are left unchanged."""
+    node = dict(tree)
+    keywords = {name: node.pop(name, None) for name in JOB_OPTIONS}
+    node["options"] = with_options(node.get("options"), keywords)
+    return {
+        name: value if name in {"payload", "headers"} else _option_to_json(name, value)
+        for name, value in node.items()
+        if value is not None or name == "payload"
+    }
+
+
+def _option_to_json(name: str, value: object) -> object:
+    match value:
+        case timedelta():
+            return f"{value // timedelta(microseconds=1)} microseconds"
+        case datetime():
+            return aware(name, value).isoformat()
+        case (low, high) if name == "retry_jitter":
+            return f"[{low},{high}]"
+        case list() | tuple() if name == "children":
+            return [plain_tree(child) if isinstance(child, Mapping) else child for child in value]
+        case tuple():
+            return list(value)
+    return value

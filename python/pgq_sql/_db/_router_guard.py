@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from psycopg import sql
 
+from ..errors import ROUTER_REJECTION
+
 IS_ROUTER = "select pg_catalog.to_regproc(%(marker)s::text) is not null"
 
-REJECTION = "pgq_sql: conn= on a router: "
-
 # The server evaluates the condition once, before the call. On a router the cast fails, and its
-# message contains REJECTION. This needs no round trip and no function that release 0001 lacks.
+# message contains ROUTER_REJECTION. This needs no round trip and works on every release.
 GUARD = (
-    f" where ('{REJECTION}' || pg_catalog.to_regproc(%(marker)s::text)::text)::boolean is null"
+    f" where ('{ROUTER_REJECTION}' || pg_catalog.to_regproc(%(marker)s::text)::text)::boolean"
+    " is null"
 ).encode()
 
 

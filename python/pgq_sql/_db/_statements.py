@@ -10,170 +10,12 @@ from uuid import UUID
 
 from psycopg import sql
 
+from .._sql_interface import FUNCTIONS
 from ..errors import InvalidArgument
-from ._columns import COLUMNS
 from ._json import dumps_each
-
-# An argument has the same type in every function that takes it.
-TYPES = {
-    "action": "text",
-    "actions": "text[]",
-    "after": "bigint",
-    "at_least": "bigint",
-    "attempt": "integer",
-    "bound": "integer",
-    "by_group": "boolean[]",
-    "capability": "text",
-    "cascade": "boolean",
-    "concurrency": "integer",
-    "counts": "jsonb",
-    "cron": "text",
-    "cursor": "text",
-    "dead_group": "text",
-    "dead_ids": "bigint[]",
-    "dead_letter_queue": "text",
-    "dedup_aligned": "boolean",
-    "dedup_for": "interval",
-    "dedup_key": "text",
-    "dedup_keys": "text[]",
-    "dedup_max_wait": "interval",
-    "dedup_mode": "text",
-    "dedup_offset": "interval",
-    "delay": "interval",
-    "delays": "interval[]",
-    "depends_on": "bigint[]",
-    "dry_run": "boolean",
-    "error": "text",
-    "error_details": "jsonb[]",
-    "errors": "text[]",
-    "every": "interval",
-    "expires_in": "interval",
-    "extend": "interval",
-    "extends": "interval[]",
-    "external_id": "text",
-    "filter": "jsonb",
-    "force": "boolean",
-    "group_key": "text",
-    "group_keys": "text[]",
-    "group_limit": "integer",
-    "headers": "jsonb",
-    "host": "text",
-    "instance": "text",
-    "job_id": "bigint",
-    "job_ids": "bigint[]",
-    "keep_dead": "interval",
-    "keep_done": "interval",
-    "keep_dones": "interval[]",
-    "max_run_time": "interval",
-    "last_error": "text",
-    "limits": "integer[]",
-    "lines": "text[]",
-    "max_attempts": "integer",
-    "max_bytes": "bigint",
-    "max_depth": "integer",
-    "max_jobs": "integer",
-    "max_ms": "integer",
-    "max_payload": "integer",
-    "max_running": "integer",
-    "misfire": "text",
-    "misfire_window": "interval",
-    "n": "integer",
-    "name": "text",
-    "number": "integer",
-    "notify": "boolean",
-    "on_dead": "text",
-    "options": "jsonb",
-    "outbox": "text",
-    "overlap": "text",
-    "parent_id": "bigint",
-    "pattern": "text",
-    "payload": "jsonb",
-    "payload_has": "jsonb",
-    "payloads": "jsonb[]",
-    "period": "interval",
-    "pid": "bigint",
-    "policy": "text",
-    "priorities": "integer[]",
-    "priority": "integer",
-    "problem": "text",
-    "progress": "jsonb",
-    "progresses": "jsonb[]",
-    "queue": "text",
-    "queues": "text[]",
-    "rate_interval": "interval",
-    "rate_limit": "integer",
-    "resent": "boolean[]",
-    "reset": "text[]",
-    "result": "jsonb",
-    "results": "jsonb[]",
-    "retry_backoff": "text",
-    "retry_delay": "interval",
-    "retry_factor": "double precision",
-    "retry_jitter": "numrange",
-    "retry_max_delay": "interval",
-    "role": "name",
-    "run_at": "timestamptz",
-    "run_ats": "timestamptz[]",
-    "running": "integer",
-    "seq": "bigint",
-    "state": "text",
-    "step": "interval",
-    "stopped": "boolean",
-    "strict": "boolean",
-    "suspended": "boolean",
-    "timezone": "text",
-    "token": "bigint",
-    "tokens": "bigint[]",
-    "topic": "text",
-    "storage": "text",
-    "tree": "jsonb",
-    "version": "text",
-    "visibility_timeout": "interval",
-    "worker": "text",
-}
-# Exceptions to TYPES, by function and argument.
-OTHER_TYPES = {("enqueue_many", "headers"): "jsonb[]", ("next_runs", "after"): "timestamptz"}
 
 # For these arguments, None means JSON null.
 NULLABLE = frozenset({"payload", "payloads"})
-
-# Arguments that most functions require. None is sent as SQL NULL, because the function's own error
-# is clearer than "function does not exist". Where one is optional, its default is NULL.
-REQUIRED = frozenset(
-    {
-        "action",
-        "capability",
-        "dead_letter_queue",
-        "external_id",
-        "filter",
-        "job_id",
-        "job_ids",
-        "lines",
-        "name",
-        "pattern",
-        "queue",
-        "queues",
-        "role",
-        "token",
-        "tokens",
-        "topic",
-        "worker",
-    }
-)
-REQUIRED_BY = frozenset(
-    {
-        ("release_dedup_key", "dedup_key"),
-        ("reprioritize", "priority"),
-        ("set_shard", "number"),
-        ("set_storage", "storage"),
-        ("unblock_group", "group_key"),
-        ("enqueue_outbox", "outbox"),
-        ("enqueue_tree", "tree"),
-    }
-)
-
-MAY_BE_NULL = NULLABLE | REQUIRED
-"""Arguments that are sent even if they are None."""
 
 # For these arguments, timedelta.max means an infinite interval.
 FOREVER = frozenset({"keep_dead", "keep_done", "keep_dones"})
@@ -202,20 +44,26 @@ class Statements:
         self._schema = sql.Identifier(schema).as_string(None).replace("%", "%%")
         self._calls: dict[tuple[str, ...], tuple[bytes, list[tuple[str, Adapter]]]] = {}
         self._dumps = dumps
-        self._adapters: dict[str, Adapter] = {**_ADAPTERS, "jsonb": lambda _, value: dumps(value)}
+        self._adapters: dict[str, Adapter] = {**ADAPTERS, "jsonb": lambda _, value: dumps(value)}
 
     def call(self, function: str, arguments: Mapping[str, object]) -> tuple[bytes, Values]:
-        """Return the statement and its parameters. Options that are None are omitted."""
+        """Return the statement and its parameters. Optional arguments that are None are omitted.
+
+        A required one is sent as NULL, because the function's own error is clearer than "function
+        does not exist".
+        """
+        required = FUNCTIONS[function].required
         given = {
             name: value
             for name, value in arguments.items()
-            if value is not None or name in MAY_BE_NULL or (function, name) in REQUIRED_BY
+            if value is not None or name in required or name in NULLABLE
         }
         key = (function, *given)
         # Cached because building the statement and its adapters is a large part of a call's cost.
         cached = self._calls.get(key)
         if cached is None:
-            adapters = [(name, self._adapter(name, type_of(function, name))) for name in given]
+            types = FUNCTIONS[function].arguments
+            adapters = [(name, self._adapter(name, types[name])) for name in given]
             cached = self._calls[key] = self._text(function, given), adapters
         text, adapters = cached
         return text, {name: adapt(name, given[name]) for name, adapt in adapters}
@@ -225,11 +73,13 @@ class Statements:
         return template.replace("{schema}", self._schema).encode()
 
     def _text(self, function: str, names: Iterable[str]) -> bytes:
-        arguments = ", ".join(f"{name} => {_placeholder(function, name)}" for name in names)
+        types, columns = FUNCTIONS[function].arguments, FUNCTIONS[function].columns
+        arguments = ", ".join(f"{name} => {_placeholder(name, types[name])}" for name in names)
         call = f"{{schema}}.{function}({arguments})"
-        if function not in COLUMNS:
+        if not columns:
             return self.fill(f"select {call}")
-        return self.fill(f"select {', '.join(COLUMNS[function])} from {call}")  # noqa: S608
+        # A prepared `select *` would fail once the result type gains a column.
+        return self.fill(f"select {', '.join(columns)} from {call}")  # noqa: S608
 
     def _adapter(self, name: str, kind: str) -> Adapter:
         if name == "filter":
@@ -262,18 +112,8 @@ class Statements:
         return [None if item is None else next(texts) for item in items]
 
 
-def type_of(function: str, argument: str) -> str:
-    """Return the SQL type of a function's argument."""
-    return OTHER_TYPES.get((function, argument)) or TYPES[argument]
-
-
-def _placeholder(function: str, name: str) -> str:
-    return _KEEP_DEAD if name == "keep_dead" else f"%({name})s::{type_of(function, name)}"
-
-
-def adapted(name: str, value: object) -> object:
-    """Validate and convert the value of a scalar argument."""
-    return _ADAPTERS[TYPES[name]](name, value)
+def _placeholder(name: str, kind: str) -> str:
+    return _KEEP_DEAD if name == "keep_dead" else f"%({name})s::{kind}"
 
 
 def _or_null(adapt: Adapter) -> Adapter:
@@ -317,7 +157,8 @@ def _interval(name: str, value: object) -> timedelta | str:
     return value
 
 
-def _timestamp(name: str, value: object) -> datetime:
+def aware(name: str, value: object) -> datetime:
+    """Return the value if it is a datetime that has a time zone."""
     if not isinstance(value, datetime):
         raise _type_error(name, "datetime", value)
     if value.utcoffset() is None:
@@ -341,7 +182,7 @@ def _type_error(name: str, expected: str, value: object) -> TypeError:
 # The class whose instances an adapter returns unchanged.
 _PLAIN = {"bigint": int, "integer": int, "text": str}
 
-_ADAPTERS: dict[str, Adapter] = {
+ADAPTERS: dict[str, Adapter] = {
     "bigint": _integer,
     "boolean": _boolean,
     "double precision": _number,
@@ -350,5 +191,5 @@ _ADAPTERS: dict[str, Adapter] = {
     "name": _text,
     "numrange": _range,
     "text": _text,
-    "timestamptz": _timestamp,
+    "timestamptz": aware,
 }

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from .._db._columns import COLUMNS
+from .._sql_interface import FUNCTIONS
 from ..models import QueueState
 from . import Client
 
 
 def all_stats(client: Client) -> list[QueueState]:
     """Return the statistics of all queues from a single statement."""
-    columns = ", ".join(f"s.{name}" for name in COLUMNS["queue_stats"])
+    columns = ", ".join(f"s.{name}" for name in FUNCTIONS["queue_stats"].columns)
     source = "{schema}.queues q, {schema}.queue_stats(q.queue) s"
     rows = client._database.query(f"select {columns} from {source} order by 1")  # noqa: S608
     return [QueueState(*row) for row in rows]

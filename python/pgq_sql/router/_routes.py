@@ -1,8 +1,13 @@
-"""The route of every public function and view. Expressions use the helpers in sql/routing.sql."""
+"""The routes that the SQL function `_interface()` names for the public functions and views.
+
+Expressions use the helpers in sql/routing.sql.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+
+from .. import _sql_interface
 
 
 @dataclass(frozen=True)
@@ -53,18 +58,18 @@ def _each(names: str, route: Route) -> dict[str, Route]:
 
 _FILTER_QUEUE = "filter ->> 'queue'"
 
-FUNCTIONS: dict[str, Route] = {
-    **_each(
-        """drop_queue get_job_by_external_id next_run_at pause_queue purge_queue queue_stats
-        release_dedup_key resume_queue subscribe sweep_queue unblock_group unsubscribe""",
-        One("_route_queue(queue)"),
+_STANDARD: dict[str, Route] = {
+    "queue": One("_route_queue(queue)"),
+    "job": One("_route_job(job_id)"),
+    "local": Local(),
+    "worker": Rejected(
+        "Connect the worker to the shard of its queue, which queue_shard(queue) returns."
     ),
-    **_each(
-        """cancel cancel_tree child_results dead_letter_job discard_done explain_job
-        get_external_ids get_job get_job_errors get_result job_links pause_children promote
-        reprioritize restore_job resume resume_children suspend""",
-        One("_route_job(job_id)"),
-    ),
+    "shard": Rejected("Connect to the shard. list_shards() returns the addresses."),
+}
+
+# The functions whose route is `custom`.
+_CUSTOM: dict[str, Route] = {
     **_each("create_queue alter_queue", One("_route_all(array[queue, dead_letter_queue], null)")),
     **_each("redrive discard_dead", One("_route_all(array[queue], dead_ids)")),
     **_each("enqueue enqueue_many", One("_route_enqueue(queue, parent_id, depends_on, options)")),
@@ -97,22 +102,19 @@ FUNCTIONS: dict[str, Route] = {
     "queue_series": Body("queue_series"),
     "revoke_access": Body("revoke_access"),
     "schedule": Body("schedule"),
-    **_each("min_client_version schema_version shard_number", Local()),
-    **_each(
-        """ack ack_and_keep ack_many claim claim_delay_ms claim_group dead_letter dead_letter_many
-        heartbeat heartbeat_many poll_queues pop release release_many report_worker require_lease
-        retry retry_many settle_and_claim wait_begin wait_end""",
-        Rejected("Connect the worker to the shard of its queue, which queue_shard(queue) returns."),
-    ),
-    **_each(
-        "import_jobs raise_epoch set_shard set_storage",
-        Rejected("Connect to the shard. list_shards() returns the addresses."),
-    ),
 }
 
-VIEWS: dict[str, Merge] = {
-    **dict.fromkeys(("all_jobs", "dead_jobs", "done_jobs", "job_errors", "jobs"), Merge()),
-    **dict.fromkeys(("dedup_keys", "schedules", "subscriptions", "workers"), Merge()),
-    # A listed queue must be one that calls can reach. doctor() reports the others.
-    **dict.fromkeys(("queue_options", "queues"), Merge("where _placed_on(r.queue) = s.number")),
+# A listed queue must be one that calls can reach. doctor() reports the others.
+_CUSTOM_VIEWS = dict.fromkeys(
+    ("queue_options", "queues"), Merge("where _placed_on(r.queue) = s.number")
+)
+
+FUNCTIONS = {
+    name: _CUSTOM[name] if function.route == "custom" else _STANDARD[function.route]
+    for name, function in _sql_interface.FUNCTIONS.items()
+}
+
+VIEWS = {
+    name: _CUSTOM_VIEWS[name] if route == "custom" else Merge()
+    for name, route in _sql_interface.VIEWS.items()
 }

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
-from typing import Any, TypedDict
-from uuid import UUID
+from typing import Any
 
+from .._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
-from ..words import Backoff, DedupMode, OnDead
 
 HEADER = "task"
 
@@ -27,40 +25,8 @@ PER_ITEM = frozenset(BatchItem.__annotations__)
 """The options that `Client.enqueue_many` takes for each job in `items`."""
 
 
-class JobOptions(TypedDict, total=False):
+class JobOptions(EnqueueOptions, total=False):
     """The options of `Client.enqueue` that `Tasks.task` and `Task.using` accept."""
-
-    queue: str
-    priority: int | None
-    delay: timedelta | None
-    run_at: datetime | None
-    max_attempts: int | None
-    visibility_timeout: timedelta | None
-    expires_in: timedelta | None
-    keep_done: timedelta | None
-    max_run_time: timedelta | None
-    retry_backoff: Backoff | None
-    retry_factor: float | None
-    retry_delay: timedelta | None
-    retry_max_delay: timedelta | None
-    retry_jitter: tuple[float, float] | None
-    group_key: str | None
-    dedup_key: str | None
-    dedup_mode: DedupMode | None
-    dedup_for: timedelta | None
-    dedup_max_wait: timedelta | None
-    parent_id: int | None
-    depends_on: Sequence[int] | None
-    on_dead: OnDead | None
-    headers: Mapping[str, object] | None
-    external_id: str | UUID | None
-    suspended: bool | None
-    attempt: int | None
-    last_error: str | None
-    child_results: Sequence[Mapping[str, object]] | None
-    dedup_aligned: bool | None
-    dedup_offset: timedelta | None
-    options: Mapping[str, object] | None
 
 
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._db._columns import COLUMNS
+from .._sql_interface import FUNCTIONS
 from ..client._internal import database_of
 from ..errors import translated
 from . import _filter
@@ -95,7 +95,7 @@ def one(request: Request) -> Response:
 def matching(request: Request) -> Response:
     """Change the jobs that match a filter, but never more jobs than the user confirmed."""
     name, given = _action(request), _filter.conditions(request)
-    success, columns = ACTIONS[name].success, COLUMNS["change_jobs"]
+    success, columns = ACTIONS[name].success, FUNCTIONS["change_jobs"].columns
     values = {"action": name, "filter": _filter.as_json(request), "n": BATCH}
     if request.method != "POST":
         rows = select(request, columns, _CHANGE, None, cursor=None, dry_run=True, **values)

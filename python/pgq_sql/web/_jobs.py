@@ -9,7 +9,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._db._columns import COLUMNS
+from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
 from ..errors import InvalidArgument, QueueNotFound
 from ..words import State
@@ -35,9 +35,9 @@ def _columns(request: Request, function: str, length: int = _format.MAX_JSON) ->
     value = "null::text" if request.state.hide_payloads else f"left({{0}}::text, {length + 1})"
     columns = [
         f"{value.format(name)} as {name}" if name in _JSON_COLUMNS else name
-        for name in COLUMNS[function]
+        for name in FUNCTIONS[function].columns
     ]
-    if "headers" in COLUMNS[function]:
+    if "headers" in FUNCTIONS[function].columns:
         columns.append(f"{'null::text' if request.state.hide_payloads else _TASK} as task")
     return columns
 

@@ -9,8 +9,8 @@ from typing import get_args
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._db._columns import COLUMNS
 from .._db._statements import LONGEST_MS
+from .._sql_interface import FUNCTIONS
 from ..models import QueueState
 from ..words import Severity
 from ._charts import activity
@@ -40,7 +40,7 @@ _LATER_RUNS = """case when next_run_at is not null and last_error is null then a
 
 
 def _queue_page(request: Request, size: int, after: str = "", search: str = "") -> Row:
-    columns = COLUMNS["queue_stats"]
+    columns = FUNCTIONS["queue_stats"].columns
     rows = select(request, columns, _QUEUES, after=after, search=search, n=size + 1, bound=BOUND)
     rows, following = page_by_key(rows, "queue", size)
     return {"queues": [QueueState(**row) for row in rows], "next": following, "search": search}

@@ -3,25 +3,7 @@
 import re
 
 from pgq_sql import Client
-from pgq_sql._db._columns import COLUMNS
 from support.servers import ROOT
-
-RESULT_COLUMNS = """
-    select p.proname, array_agg(c.name order by c.ordinal)
-    from pg_proc p, lateral (
-      select a.name, a.ordinal
-      from unnest(p.proargnames, p.proargmodes) with ordinality a (name, mode, ordinal)
-      where a.mode in ('o', 't')
-      union all
-      select a.attname, a.attnum
-      from pg_type t join pg_attribute a on a.attrelid = t.typrelid
-      where t.oid = p.prorettype) c
-    where p.pronamespace = 'pgq_sql'::regnamespace and p.proname !~ '^_'
-    group by p.proname"""
-
-
-def test_every_function_with_result_columns_is_listed(conn):
-    assert {name: tuple(columns) for name, columns in conn.execute(RESULT_COLUMNS)} == COLUMNS
 
 
 def test_no_module_selects_all_columns():

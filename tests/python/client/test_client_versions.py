@@ -8,9 +8,8 @@ import psycopg2
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, UnknownOption, VersionMismatch, Worker
-from pgq_sql._schema import _install, _releases
+from pgq_sql._schema import _install
 from pgq_sql._schema._versions import PACKAGE
-from pgq_sql.errors import _ADDED_IN
 from support.cli import pgq
 from support.install_methods import NEWEST
 
@@ -116,18 +115,6 @@ def test_every_added_option_names_its_release(oldest, conn):
 def test_queues_are_listed_without_the_options_view(oldest):
     pgq(oldest, "create", "mails")
     assert "mails" in pgq(oldest, "queues").out
-
-
-def test_every_added_function_is_listed_with_its_release(empty_database, connect):
-    conn, first = connect(empty_database), {}
-    for release in _releases.path()[1:]:
-        _install.migrate(empty_database, to=release)
-        for (name,) in conn.execute(
-            "select proname from pg_proc"
-            " where pronamespace = 'pgq_sql'::regnamespace and proname !~ '^_'"
-        ):
-            first.setdefault(name, release)
-    assert {name: release for name, release in first.items() if release != "0001"} == _ADDED_IN
 
 
 def test_raise_epoch(database):

@@ -12,8 +12,8 @@ import pgq_sql
 from pgq_sql import AsyncClient, Client
 from pgq_sql._db._caller_transaction import async_joined, joined
 from pgq_sql._db._records import as_records
-from pgq_sql._db._statements import TYPES
 from pgq_sql._schema._install import migrate
+from pgq_sql._sql_interface import FUNCTIONS
 from support.drivers import DRIVERS, SPECIAL, open_psycopg, url
 
 SECOND = timedelta(seconds=1)
@@ -66,7 +66,8 @@ VALUES = {
 
 
 def test_every_type_is_covered():
-    assert {kind.removesuffix("[]") for kind in TYPES.values()} == set(VALUES)
+    kinds = {kind for function in FUNCTIONS.values() for kind in function.arguments.values()}
+    assert {kind.removesuffix("[]") for kind in kinds} == set(VALUES)
 
 
 def test_arguments_arrive_as_from_psycopg(app, reference):

@@ -1,14 +1,14 @@
-"""The SQL reference matches the schema."""
+"""The files that are generated from the catalog match the schema."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
-from build_reference import FIX, PAGE, render
-
-if TYPE_CHECKING:
-    from support.servers import Connection
+import build_reference
+import build_sql_interface
 
 
-def test_reference_is_fresh(conn: Connection) -> None:
-    assert PAGE.read_text() == render(conn), f"the reference is stale; fix: {FIX}"
+def test_reference_is_fresh(conn):
+    assert build_reference.PAGE.read_text() == build_reference.render(conn), "run make reference"
+
+
+def test_python_description_is_fresh(conn):
+    assert build_sql_interface.MODULE.read_text() == build_sql_interface.render(conn), (
+        "run make sql"
+    )

@@ -7,10 +7,10 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import job_options
-from ...batches import BatchItem, plain_item
+from ..._db._job_options import plain_tree, sql_arguments
+from ...batches import BatchItem
 from ...models import Enqueued, Outcome, TreeJob
-from ...trees import Tree, plain
+from ...trees import Tree
 from ...words import Backoff, DedupMode, OnDead
 from .base import BaseClient
 
@@ -80,46 +80,7 @@ class Producing(BaseClient):
         `keep_done` overrides how long the queue keeps the finished job and its result, which `wait`
         returns. It requires schema release 0002.
         """
-        return Enqueued(
-            *await self._row(
-                conn,
-                "enqueue",
-                queue=queue,
-                payload=payload,
-                priority=priority,
-                delay=delay,
-                run_at=run_at,
-                max_attempts=max_attempts,
-                visibility_timeout=visibility_timeout,
-                expires_in=expires_in,
-                retry_backoff=retry_backoff,
-                retry_factor=retry_factor,
-                retry_delay=retry_delay,
-                retry_max_delay=retry_max_delay,
-                retry_jitter=retry_jitter,
-                group_key=group_key,
-                dedup_key=dedup_key,
-                dedup_mode=dedup_mode,
-                dedup_for=dedup_for,
-                dedup_max_wait=dedup_max_wait,
-                parent_id=parent_id,
-                depends_on=depends_on,
-                on_dead=on_dead,
-                headers=headers,
-                options=job_options(
-                    options,
-                    keep_done=keep_done,
-                    max_run_time=max_run_time,
-                    external_id=external_id,
-                    suspended=suspended,
-                    attempt=attempt,
-                    last_error=last_error,
-                    child_results=child_results,
-                    dedup_aligned=dedup_aligned,
-                    dedup_offset=dedup_offset,
-                ),
-            )
-        )
+        return Enqueued(*await self._row(conn, "enqueue", **sql_arguments("enqueue", locals())))
 
     async def enqueue_many(
         self,
@@ -162,44 +123,7 @@ class Producing(BaseClient):
 
         `items` has further options for each job, and requires schema release 0002.
         """
-        rows = await self._rows(
-            conn,
-            "enqueue_many",
-            queue=queue,
-            payloads=payloads,
-            priorities=priorities,
-            delays=delays,
-            run_ats=run_ats,
-            headers=headers,
-            max_attempts=max_attempts,
-            visibility_timeout=visibility_timeout,
-            expires_in=expires_in,
-            retry_backoff=retry_backoff,
-            retry_factor=retry_factor,
-            retry_delay=retry_delay,
-            retry_max_delay=retry_max_delay,
-            retry_jitter=retry_jitter,
-            group_keys=group_keys,
-            dedup_keys=dedup_keys,
-            dedup_mode=dedup_mode,
-            dedup_for=dedup_for,
-            dedup_max_wait=dedup_max_wait,
-            parent_id=parent_id,
-            depends_on=depends_on,
-            on_dead=on_dead,
-            options=job_options(
-                options,
-                keep_done=keep_done,
-                max_run_time=max_run_time,
-                suspended=suspended,
-                attempt=attempt,
-                last_error=last_error,
-                child_results=child_results,
-                dedup_aligned=dedup_aligned,
-                dedup_offset=dedup_offset,
-                items=None if items is None else [plain_item(item) for item in items],
-            ),
-        )
+        rows = await self._rows(conn, "enqueue_many", **sql_arguments("enqueue_many", locals()))
         return [Outcome(*row) for row in rows]
 
     async def enqueue_tree(
@@ -219,7 +143,7 @@ class Producing(BaseClient):
         rows = await self._rows(
             conn,
             "enqueue_tree",
-            tree=plain(tree) if isinstance(tree, dict) else tree,
+            tree=plain_tree(tree) if isinstance(tree, dict) else tree,
             max_jobs=max_jobs,
             max_depth=max_depth,
         )
@@ -254,30 +178,5 @@ class Producing(BaseClient):
 
         The topic is added to the jobs' headers. `strict` rejects a topic that has no subscribers.
         """
-        count: int = await self._value(
-            conn,
-            "publish",
-            topic=topic,
-            payload=payload,
-            priority=priority,
-            delay=delay,
-            run_at=run_at,
-            group_key=group_key,
-            headers=headers,
-            dedup_key=dedup_key,
-            dedup_mode=dedup_mode,
-            dedup_for=dedup_for,
-            dedup_max_wait=dedup_max_wait,
-            expires_in=expires_in,
-            strict=strict,
-            options=job_options(
-                options,
-                keep_done=keep_done,
-                max_run_time=max_run_time,
-                external_id=external_id,
-                suspended=suspended,
-                dedup_aligned=dedup_aligned,
-                dedup_offset=dedup_offset,
-            ),
-        )
+        count: int = await self._value(conn, "publish", **sql_arguments("publish", locals()))
         return count

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import job_options
+from ..._db._job_options import sql_arguments
 from ...words import Backoff, Misfire, Overlap
 from .base import BaseClient
 
@@ -50,32 +50,7 @@ class Scheduling(BaseClient):
         The schedule enqueues a job at each tick of `cron` (in `timezone`) or of the interval
         `every`. The tick is added to the job's headers.
         """
-        changed: bool = await self._value(
-            conn,
-            "schedule",
-            name=name,
-            queue=queue,
-            cron=cron,
-            every=every,
-            payload=payload,
-            timezone=timezone,
-            misfire=misfire,
-            misfire_window=misfire_window,
-            overlap=overlap,
-            priority=priority,
-            max_attempts=max_attempts,
-            visibility_timeout=visibility_timeout,
-            expires_in=expires_in,
-            retry_backoff=retry_backoff,
-            retry_factor=retry_factor,
-            retry_delay=retry_delay,
-            retry_max_delay=retry_max_delay,
-            retry_jitter=retry_jitter,
-            group_key=group_key,
-            dedup_key=dedup_key,
-            headers=headers,
-            options=job_options(options, keep_done=keep_done, max_run_time=max_run_time),
-        )
+        changed: bool = await self._value(conn, "schedule", **sql_arguments("schedule", locals()))
         return changed
 
     async def unschedule(self, name: str, *, conn: AsyncJoinable | None = None) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import job_options
+from ..._db._job_options import sql_arguments
 from ...models import BlockedGroup, Letter, Outcome
 from ...words import (
     Backoff,
@@ -62,31 +62,7 @@ class Controlling(BaseClient):
 
         With `options={"group_order": "round_robin"}`, claims visit the groups in turn.
         """
-        changed: bool = self._value(
-            conn,
-            "create_queue",
-            queue=queue,
-            max_attempts=max_attempts,
-            visibility_timeout=visibility_timeout,
-            retry_backoff=retry_backoff,
-            retry_factor=retry_factor,
-            retry_delay=retry_delay,
-            retry_max_delay=retry_max_delay,
-            retry_jitter=retry_jitter,
-            expires_in=expires_in,
-            keep_done=keep_done,
-            keep_dead=keep_dead,
-            dead_letter_queue=dead_letter_queue,
-            policy=policy,
-            max_running=max_running,
-            rate_limit=rate_limit,
-            rate_interval=rate_interval,
-            group_limit=group_limit,
-            dead_group=dead_group,
-            notify=notify,
-            max_payload=max_payload,
-            options=job_options(options, max_run_time=max_run_time),
-        )
+        changed: bool = self._value(conn, "create_queue", **sql_arguments("create_queue", locals()))
         return changed
 
     def alter_queue(
@@ -121,32 +97,7 @@ class Controlling(BaseClient):
 
         `reset` lists the settings to restore to their defaults.
         """
-        changed: bool = self._value(
-            conn,
-            "alter_queue",
-            queue=queue,
-            max_attempts=max_attempts,
-            visibility_timeout=visibility_timeout,
-            retry_backoff=retry_backoff,
-            retry_factor=retry_factor,
-            retry_delay=retry_delay,
-            retry_max_delay=retry_max_delay,
-            retry_jitter=retry_jitter,
-            expires_in=expires_in,
-            keep_done=keep_done,
-            keep_dead=keep_dead,
-            dead_letter_queue=dead_letter_queue,
-            policy=policy,
-            max_running=max_running,
-            rate_limit=rate_limit,
-            rate_interval=rate_interval,
-            group_limit=group_limit,
-            dead_group=dead_group,
-            notify=notify,
-            max_payload=max_payload,
-            reset=reset,
-            options=job_options(options, max_run_time=max_run_time),
-        )
+        changed: bool = self._value(conn, "alter_queue", **sql_arguments("alter_queue", locals()))
         return changed
 
     def pause_queue(self, queue: str, *, conn: Joinable | None = None) -> bool:

@@ -24,7 +24,8 @@ from ...models import (
     WaitReason,
 )
 from ...words import State
-from .base import BaseClient, Row
+from .base import BaseClient
+from .database import Row
 
 OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""

@@ -7,8 +7,8 @@ from datetime import timedelta
 from typing import Unpack
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import job_options
-from .._outbox_options import OutboxOptions
+from ..._db._job_options import with_options
+from ..._options import OutboxOptions
 from .base import BaseClient
 from .produce import _EMPTY
 
@@ -41,7 +41,7 @@ class Forwarding(BaseClient):
             queue=queue,
             payload=payload,
             headers=headers,
-            options=job_options(options, **arguments),
+            options=with_options(options, arguments),
         )
         return job_id
 
