@@ -1,4 +1,4 @@
-"""Measure an upgrade from release 0001 while producers, workers and readers are running."""
+"""Measure an upgrade or a downgrade while producers, workers and readers are running."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from typing import Any, LiteralString, NamedTuple
 
 import psycopg
 
-from bench.harness.baseline import extract_old_package
+from bench.harness.baseline import COMMITS, extract_old_package
 from bench.harness.server import ROOT, Connection, Server
 
 # One session repeats each statement. Producers return the ids of their jobs.
@@ -110,15 +110,15 @@ def idle_workers(conn: Connection, names: list[str]) -> int:
     return wait_for_zero(conn, query, names, value(conn, "select now()"))
 
 
-def migrate(server: Server, release: str) -> None:
+def migrate(server: Server, release: str, *options: str) -> None:
     """Run `pgq migrate` of the current package."""
     command = [sys.executable, "-m", "pgq_sql", "migrate", "--dsn", server.dsn, "--to", release]
-    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([*command, *options], check=True, stdout=subprocess.DEVNULL)
 
 
 @contextmanager
-def old_database(server: Server, jobs: int, history: int) -> Generator[Connection]:
-    """Create a database at release 0001 whose jobs have the ids 1 to `history + jobs`."""
+def filled_database(server: Server, release: str, jobs: int, history: int) -> Generator[Connection]:
+    """Create a database at a release whose jobs have the ids 1 to `history + jobs`."""
     # The low priority lets workers finish the producers' jobs without emptying the backlog.
     fill = """select count(*) from enqueue_many(
         'q', array_fill('{}'::jsonb, array[%(n)s::int]), array_fill(-1, array[%(n)s::int]))"""
@@ -126,7 +126,7 @@ def old_database(server: Server, jobs: int, history: int) -> Generator[Connectio
     with psycopg.connect(server.uri, autocommit=True) as admin:
         admin.execute(f"create database {server.name}".encode())
         try:
-            migrate(server, "0001")
+            migrate(server, release)
             admin.execute(f"alter database {server.name} set search_path = pgq_sql".encode())
             with server.connect() as conn:
                 conn.execute("select create_queue('q', keep_done => '7 days')")
@@ -142,12 +142,14 @@ def old_database(server: Server, jobs: int, history: int) -> Generator[Connectio
             admin.execute(f"drop database {server.name} with (force)".encode())
 
 
-def measure(server: Server, old_package: Path, jobs: int, history: int, seconds: float) -> bool:
-    """Run one upgrade and print its results. Return true if every fault count is zero."""
+def measure(server: Server, old_package: Path, options: argparse.Namespace) -> bool:
+    """Run one migration and print its results. Return true if every fault count is zero."""
+    jobs, history, seconds = options.jobs, options.history, options.seconds
+    first, last = ("head", options.release) if options.downgrade else (options.release, "head")
     load = Load(jobs + history)
-    packages = {"0.1.0": old_package, "current": ROOT / "python"}
+    packages = {"released": old_package, "current": ROOT / "python"}
     with ExitStack() as stack:
-        conn = stack.enter_context(old_database(server, jobs, history))
+        conn = stack.enter_context(filled_database(server, first, jobs, history))
         log = stack.enter_context(tempfile.TemporaryFile("a+"))
         workers: list[subprocess.Popen[bytes]] = []
         for name, path in packages.items():
@@ -160,14 +162,14 @@ def measure(server: Server, old_package: Path, jobs: int, history: int, seconds:
         threads = pool.map(load.repeat, sessions, CALLS)
         if idle_workers(conn, list(packages)):
             log.seek(0)
-            raise RuntimeError(f"a worker finished no job on release 0001:\n{log.read()}")
+            raise RuntimeError(f"a worker finished no job before the migration:\n{log.read()}")
 
         with server.connect() as producer, producer.transaction():
             load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
             load.calls.clear()  # Exclude the sessions' first calls from the baseline.
             time.sleep(seconds)
             start = time.monotonic()
-            migrate(server, "head")
+            migrate(server, last, *(["--downgrade"] if options.downgrade else []))
             end = time.monotonic()
             time.sleep(seconds)
             load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
@@ -219,23 +221,28 @@ def measure(server: Server, old_package: Path, jobs: int, history: int, seconds:
 def main() -> int:
     """Return 1 if any run had a fault."""
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--release", choices=COMMITS, default="0001", help="the older release")
+    parser.add_argument("--downgrade", action="store_true", help="migrate to the older release")
     parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
-    parser.add_argument("--runs", type=int, default=3, help="upgrades, each in a new database")
-    parser.add_argument("--seconds", type=float, default=5, help="load before and after an upgrade")
+    parser.add_argument("--runs", type=int, default=3, help="migrations, each in a new database")
+    parser.add_argument("--seconds", type=float, default=5, help="load before and after each one")
     parser.add_argument("--server", metavar="DSN", help="superuser DSN (default: temporary server)")
     options = parser.parse_args()
     if min(options.jobs, options.history) < 0 or min(options.runs, options.seconds) < 1:
         parser.error("--jobs and --history must be at least 0, --runs and --seconds at least 1")
+    if options.downgrade and options.release == "0001":
+        parser.error("a downgrade to 0001 requires stopped producers and workers")
     passed = True
     with ExitStack() as stack:
-        old_package = extract_old_package(Path(stack.enter_context(tempfile.TemporaryDirectory())))
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        old_package = extract_old_package(folder, options.release)
         uri = options.server or stack.enter_context(Server.temporary()).uri
         server = Server(uri, programs=Path(), name=f"pgq_upgrade_{os.getpid()}")
         print(", ".join(f"{name} {setting}" for name, setting in server.about().items()))
         for run in range(1, options.runs + 1):
             print(f"run {run}: {options.jobs:,} queued jobs, {options.history:,} history rows")
-            passed &= measure(server, old_package, options.jobs, options.history, options.seconds)
+            passed &= measure(server, old_package, options)
     return 0 if passed else 1
 
 

@@ -22,7 +22,7 @@ from sqlalchemy import Connection, NullPool, create_engine
 from sqlalchemy.exc import DBAPIError
 
 from pgq_sql._schema import _install
-from pgq_sql._schema._releases import BASE
+from pgq_sql._schema._releases import BASE, combine_locks
 from pgq_sql.alembic import execute
 from pgq_sql.errors import PgqError
 
@@ -73,9 +73,20 @@ def run(**target: Any) -> None:
         prelude(migration)
         reached.append(migration.get_current_heads())
         if migration.as_sql or not is_past_head(migration, reached[-1]):
+            for statement in combine_locks(*span(migration, reached[-1])):
+                execute(migration, statement)
             context.run_migrations()
         for statement in (*(() if reached[-1] else _install.remove()), *_install.postlude()):
             execute(migration, statement)
+
+
+def span(migration: MigrationContext, heads: Collection[str]) -> tuple[str, str]:
+    """Return the releases at which the command starts and ends; `base` twice if it runs no step."""
+    plan = migration.opts["fn"]
+    steps = plan(heads, migration) if plan.__name__ in ("upgrade", "downgrade") else []
+    if not steps:
+        return BASE, BASE
+    return min(heads, default=BASE), min(steps[-1].to_revisions, default=BASE)
 
 
 def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:

@@ -2,7 +2,7 @@
 
 from alembic import op
 
-from pgq_sql import _releases
+from pgq_sql._schema import _releases
 from pgq_sql.alembic import execute
 
 revision = ${repr(up_revision)}
@@ -17,5 +17,6 @@ def upgrade() -> None:
 
 
 def downgrade() -> None:
-    for statement in _releases.downgrade(revision):
+    removing = op.get_context().opts.get("destination_rev") == _releases.BASE
+    for statement in _releases.downgrade(revision, removing=removing):
         execute(op.get_context(), statement)

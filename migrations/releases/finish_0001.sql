@@ -1,4 +1,4 @@
--- Replaces the last statement of 0001/routines.sql. That release's _finish_release revokes every
+-- Ends a step to release 0001, in place of the last statement of routines.sql. Its _finish_release revokes every
 -- privilege that grant_access did not give, so the read privileges are granted again afterwards.
 do $$
 declare

@@ -7,6 +7,8 @@
 --
 -- `locks` is an array of {relation, mode}, in locking order. Besides the modes of LOCK TABLE there
 -- are `view`, to replace a view, and `comment`, which blocks neither readers nor writers.
+-- A migration of several steps lists the locks of all of them in the setting pgq_install.locks.
+-- That list replaces `locks`, without the relations that do not exist at this step.
 create function _lock_for_migration(locks text[])
 returns void
 language plpgsql
@@ -20,6 +22,14 @@ declare
   attempt_end timestamptz;
   item text[];
 begin
+  if current_setting('pgq_install.locks') <> '' then
+    locks := '{}';
+    foreach item slice 1 in array current_setting('pgq_install.locks')::text[] loop
+      if to_regclass(item[1]) is not null then
+        locks := locks || array[item];
+      end if;
+    end loop;
+  end if;
   loop
     -- Short attempts resolve conflicts in lock order; long ones outlast slow transactions.
     attempt_limit := least(interval '40 ms' * 2 ^ (attempt % 4), deadlock_timeout / 2);

@@ -6,6 +6,7 @@ declare
   owner text;
   other_roles text;
   release text;
+  committed constant text := 'pgq_install.committed_' || md5(target);
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -90,4 +91,12 @@ begin
     insert into alembic_version (version_num) values (release);
   end if;
   perform set_config('pgq_install.release', coalesce(release, 'base'), true);
+
+  -- Other sessions still use the release that was installed when this transaction began. One
+  -- transaction of an application can run several migrations, of one schema or of several.
+  if coalesce(current_setting(committed, true), '') = '' then
+    perform set_config(committed, current_setting('pgq_install.release'), true);
+  end if;
+  perform set_config('pgq_install.committed', current_setting(committed), true);
+  perform set_config('pgq_install.locks', '', true);
 end $$;

@@ -16,11 +16,12 @@ from pathlib import Path
 from textwrap import dedent
 from types import MappingProxyType
 
+from pgq_sql._schema import _releases
 from support import servers
 from support.forked import run_module
 from support.servers import ROOT, SINGLE_FILE
 
-NEWEST = "0002"
+NEWEST = _releases.path()[-1]
 
 # A schema name with every character that needs quoting somewhere.
 ODD_SCHEMA = 'Odd %s "q" :x {1} $$ a.b \' \\ Ü'

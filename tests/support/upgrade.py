@@ -1,4 +1,4 @@
-"""Support for the upgrade tests: databases at the previous release, and migration scripts."""
+"""Support for the upgrade tests: databases at older releases, and migration scripts."""
 
 from __future__ import annotations
 
@@ -9,12 +9,16 @@ from typing import Any
 
 import psycopg
 
+from pgq_sql._schema import _install, _releases
 from support.install_methods import NEWEST, pgq
 from support.servers import Server
 
 Connection = psycopg.Connection[Any]
 
-PREVIOUS = f"{int(NEWEST) - 1:04}"
+OLDER = _releases.path()[1:-1]
+"""The releases before the newest one."""
+
+PREVIOUS = OLDER[-1]
 
 
 @cache
@@ -25,9 +29,9 @@ def script(start: str, end: str) -> bytes:
     return text.removesuffix("commit;").encode()
 
 
-def migrate(conn: Connection, start: str = PREVIOUS, end: str = NEWEST) -> None:
+def migrate(conn: Connection, end: str = NEWEST) -> None:
     """Run the migration script on an autocommit connection, and commit it."""
-    conn.execute(script(start, end))
+    conn.execute(script(_install.installed(conn), end))
     conn.commit()
 
 
@@ -36,7 +40,7 @@ def installed(server: Server, release: str, setup: str = "") -> Iterator[str]:
     """Create a database at `release`, run `setup` in it, and yield its name."""
     with server.database(prefix="pgq_template") as name:
         with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
-            migrate(conn, "base", release)
+            migrate(conn, release)
             conn.execute(f"set search_path = pgq_sql; {setup}".encode())
         yield name
 

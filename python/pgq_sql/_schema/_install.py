@@ -126,6 +126,7 @@ def changes(start: str, end: str) -> Iterator[str]:
     """Yield the statements between prelude and postlude."""
     if start == BASE != end:
         yield VERSION_TABLE
+    yield from _releases.combine_locks(start, end)
     for step in _releases.steps(start, end):
         yield from step.statements
         yield stamp(step.start, step.end)

@@ -1,25 +1,37 @@
 """Builds the statements of each release from its folder in migrations/releases.
 
-Upgrade N runs up.sql of N, then comments.sql and routines.sql of N. Downgrade N runs down.sql of N,
-then the comments and routines of N-1, so no function is written twice.
+Upgrade N runs up.sql of N and installs the definitions of N. Downgrade N runs down.sql of N and
+installs the definitions of N-1. sql/README.md has the rules.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
 from functools import cache
 from importlib import resources
 from importlib.resources.abc import Traversable
-from itertools import pairwise
+from itertools import groupby, pairwise, takewhile
 from typing import NamedTuple
 
+from . import _definitions
+from ._definitions import Definitions, Key, in_creation_order
 from ._split import split
 
 BASE = "base"
 """The state before the first release: no schema."""
 
 FIRST = "0001"
+
+FINISH = "do $$ begin perform _finish_release(); end $$;"
+"""Applies the recorded capabilities to the new functions, and records their hashes."""
+
+# The release that was installed when the transaction began; see prelude.sql.
+_COMMITTED = "current_setting('pgq_install.committed')"
+
+# In up.sql and down.sql, this line precedes the statements that run after the definitions.
+_AFTER_DEFINITIONS = "-- After the definitions."
 
 
 class Step(NamedTuple):
@@ -45,80 +57,138 @@ def after(release: str) -> str:
 def steps(start: str, end: str) -> Iterator[Step]:
     """Yield the steps from one release to another."""
     here, there = path().index(start), path().index(end)
-    for before, after in pairwise(path()[here : there + 1]):
-        yield Step(before, after, upgrade(after))
-    for before, after in pairwise(path()[there : here + 1][::-1]):
-        yield Step(before, after, downgrade(before, removing=end == BASE))
+    for old, new in pairwise(path()[here : there + 1]):
+        yield Step(old, new, upgrade(new, first_step=old == start))
+    for new, old in pairwise(path()[there : here + 1][::-1]):
+        yield Step(new, old, downgrade(new, removing=end == BASE, first_step=new == start))
 
 
-def upgrade(release: str) -> list[str]:
+def combine_locks(start: str, end: str) -> Iterator[str]:
+    """Yield a statement that makes the first step of a migration take the locks of all its steps.
+
+    A later step cannot release the locks of an earlier one. It could therefore wait for a call that
+    waits for one of those locks, while all other calls queue behind both.
+    """
+    here, there = path().index(start), path().index(end)
+    files = [f"{release}/up.sql" for release in path()[here + 1 : there + 1]]
+    files += [f"{release}/down.sql" for release in path()[there + 1 : here + 1]]
+    locks = [lock for file in files for lock in locks_in("".join(read(file)))]
+    if len(files) > 1 and BASE not in (start, end):
+        relations = [relation for relation, _ in locks]
+        locks.sort(key=lambda lock: relations.index(lock[0]))
+        array = ", ".join(f"{{{relation}, {mode}}}" for relation, mode in dict.fromkeys(locks))
+        yield f"set local pgq_install.locks = '{{{array}}}';"
+
+
+def locks_in(script: str) -> list[tuple[str, str]]:
+    """Return the relations and modes that a script passes to _lock_for_migration."""
+    arrays = re.findall(r"_lock_for_migration\('([^']*)'", script)
+    return re.findall(r"\{(\w+), ([\w ]+)\}", "".join(arrays))
+
+
+def upgrade(release: str, *, first_step: bool = True) -> list[str]:
     """Return the statements that lead to a release from the one before it.
 
-    Functions that the release no longer has stay until the next upgrade, because running calls may
-    still need them. A new installation has no running calls, so it drops them at once.
+    `first_step=False` omits statements that only the first step of a migration would run.
     """
-    tables = read(f"{release}/up.sql")
-    *routines, finish = _routines(release)
-    if release == FIRST:
-        return [*tables, *routines, finish]
-    previous = _before(release)
-    kept = _functions(release)
-    older = _drop(_functions(_before(previous)) - _functions(previous) - kept)
-    retired = _drop(_functions(previous) - kept)
-    if_new = f"if current_setting('pgq_install.release') = '{BASE}' then {retired} end if;"
-    return [_online(tables, (*_comments(release), *routines, older, if_new, finish))]
+    changes = (*_install(_before(release), release, first_step), *_drop_retired(release))
+    return [_online(read(f"{release}/up.sql"), changes, release)]
 
 
-def downgrade(release: str, *, removing: bool = False) -> list[str]:
+def downgrade(release: str, *, removing: bool = False, first_step: bool = True) -> list[str]:
     """Return the statements that lead from a release to the one before it.
 
     `removing` means that the downgrade continues to `base`. down.sql reads it as a setting, and
-    then accepts data that the older release could not use.
+    then accepts data that the older release could not use. `first_step` is as for `upgrade`.
     """
     tables = read(f"{release}/down.sql")
     if release == FIRST:
         return [*tables]
     tables = (f"set local pgq_install.removing = {'on' if removing else 'off'};", *tables)
-    *routines, finish = _routines(_before(release))
-    added = _drop(_functions(release) - _functions(_before(release)))
-    return [_online(tables, (*_comments(_before(release)), *routines, added, finish))]
+    previous = _before(release)
+    changes = (*_install(release, previous, first_step), *_drop(release, definitions(previous)))
+    return [_online(tables, changes, previous)]
 
 
-def comments_in(statements: Iterable[str]) -> list[str]:
-    """Return the COMMENT ON statements among `statements`."""
-    return [each for each in statements if re.match(r"(--.*\s+)*comment on ", each)]
+@cache
+def definitions(release: str) -> Definitions:
+    """Return all functions, views and comments of a release."""
+    if release == BASE:
+        return {}
+    return _definitions.load(_folder().joinpath(release), definitions(_before(release)))
 
 
-def _comments(release: str) -> list[str]:
-    return comments_in(read(f"{release}/{'up' if release == FIRST else 'comments'}.sql"))
+def _install(start: str, end: str, first_step: bool) -> Iterator[str]:
+    """Yield the statements that replace the definitions of one release with those of a neighbour.
+
+    The first step of a migration also replaces the unchanged functions. That restores a function
+    that was edited or dropped, before _finish_release records its hash as correct, and it pins the
+    search_path again. An unchanged view is only created if it is missing, because replacing it
+    would block its readers.
+    """
+    complete = _definitions.is_complete(_folder().joinpath(max(start, end, key=path().index)))
+    old, new = {} if complete else definitions(start), definitions(end)
+    statements: dict[Key, list[str]] = defaultdict(list)
+    for key in sorted(new, key=lambda key: key.kind == "comment"):
+        statements[key.subject].append(new[key])
+    replaced = {key for key in new if key.kind != "comment" and new[key] != old.get(key)}
+    for key in in_creation_order(new):
+        if key in replaced:
+            yield from statements[key]
+        elif key.kind == "view":
+            yield _when(f"to_regclass('{key.name}') is null", statements[key])
+        elif first_step:
+            yield _when(f"{_COMMITTED} = '{start}'", statements[key])
+    yield from (new[key] for key in new if key.subject not in replaced and new[key] != old.get(key))
+
+
+def _drop_retired(release: str) -> Iterator[str]:
+    """Yield the statements that drop the functions and views that only older releases have.
+
+    Running calls may need those of the committed release, and of the releases that the same
+    transaction passes through. These stay until the next upgrade. A new installation keeps none.
+    """
+    for older in path()[1 : path().index(release)]:
+        later = path()[path().index(older) + 1 : path().index(release) + 1]
+        if drops := list(_drop(older, {key for each in later for key in definitions(each)})):
+            yield _when(f"{_COMMITTED} = any ('{{{','.join([BASE, *later])}}}')", drops)
+
+
+def _drop(release: str, kept: Collection[Key]) -> Iterator[str]:
+    """Yield the statements that drop the functions and views of a release, except `kept`."""
+    keys = [key for key in reversed(in_creation_order(definitions(release))) if key not in kept]
+    for kind, group in groupby(keys, key=lambda key: key.kind):
+        yield f"drop {kind} if exists\n  " + ",\n  ".join(key.name for key in group) + ";"
+
+
+def _when(condition: str, statements: Iterable[str]) -> str:
+    return "\n".join((f"if {condition} then", *statements, "end if;"))
+
+
+def _online(tables: tuple[str, ...], changes: tuple[str, ...], end: str) -> str:
+    """Return one statement that takes a schema to release `end` while it is in use.
+
+    With separate statements, the locks would be held for several hundred network round trips.
+    """
+    first = list(takewhile(lambda statement: _AFTER_DEFINITIONS not in statement, tables))
+    return "\n\n".join((
+        "do $release$",
+        "declare check_bodies constant text := current_setting('check_function_bodies');",
+        "begin",
+        *read("lock.sql"),
+        *first,
+        "set local check_function_bodies = off;",
+        *changes,
+        "perform set_config('check_function_bodies', check_bodies, true);",
+        *tables[len(first) :],
+        "drop function _lock_for_migration;",
+        *(read("finish_0001.sql") if end == FIRST else [FINISH]),
+        "end $release$;",
+    ))  # fmt: skip
 
 
 def _before(release: str) -> str:
     return path()[path().index(release) - 1]
-
-
-def _routines(release: str) -> tuple[str, ...]:
-    statements = read(f"{release}/routines.sql")
-    return (*statements[:-1], *read("finish_0001.sql")) if release == FIRST else statements
-
-
-def _functions(release: str) -> set[str]:
-    text = "" if release == BASE else "\n".join(_routines(release))
-    return set(re.findall(r"^create or replace function (\w+)", text, re.MULTILINE))
-
-
-def _drop(functions: set[str]) -> str:
-    names = ",\n  ".join(sorted(functions))
-    return f"drop function if exists\n  {names};" if functions else "null;"
-
-
-def _online(tables: tuple[str, ...], routines: tuple[str, ...]) -> str:
-    """Return one statement that changes a schema while it is in use.
-
-    With separate statements, the locks would be held for several hundred network round trips.
-    """
-    body = (*read("lock.sql"), *tables, "drop function _lock_for_migration;", *routines)
-    return "\n\n".join(("do $release$ begin", *body, "end $release$;"))
 
 
 @cache

@@ -35,17 +35,10 @@ begin
     select g.grantee, p.capability
     from granted g
     cross join _capability_privileges() p
-    -- During an upgrade, no role has the functions that were added after release 0001 yet.
-    where p.capability <> 'owner' and p.name not in (
-      'export_jobs', 'import_jobs', 'shard_number',
-      'ack_and_keep', 'claim_delay_ms',
-      'report_worker', 'list_workers', 'queue_series', 'workers', 'queue_options',
-      'get_external_ids', 'get_job_by_external_id',
-      'count_dead_by_error', 'count_dead_letters', 'get_job_errors', 'job_errors',
-      'enqueue_outbox', 'deliver_outbox',
-      'restore_job', 'dead_letter_job', 'discard_done', 'release_dedup_key', 'sweep_queue',
-      'find_jobs', 'count_matching', 'change_jobs', 'explain_job', 'job_links', 'get_result',
-      'min_client_version', 'raise_epoch', 'settle_and_claim', 'poll_queues')
+    -- An upgrade can start at any release, and no role has the objects of later ones yet. Only the
+    -- objects of the first release are therefore required.
+    where p.capability <> 'owner'
+      and p.name not in (select i.name from _interface() i where i.release <> '0001')
     group by g.grantee, p.capability
     having bool_and(p.privilege || p.object = any (g.privileges))
   )

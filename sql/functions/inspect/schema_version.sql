@@ -12,7 +12,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0002';
+  return '0003';
 end
 $$;
 

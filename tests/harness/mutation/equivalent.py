@@ -28,7 +28,7 @@ EQUIVALENT = {
         "j.lease_until is null",
         "the next statement locks the other jobs too",
     ),
-    "_capabilities/grant/_now": ("'_now'", "_now only returns the time"),
+    "_interface/grant/_now": ("'_now'", "_now only returns the time"),
     "_claim_grouped/comparison/1": ("if round > 2", "the candidates are already in that order"),
     "_claim_grouped/fence/2": ("y.lease_until is null", "a claimed row has a different ctid"),
     "_delete_for_replace/fence/2": ("r.token = 0", "the job's other rows are of ended attempts"),

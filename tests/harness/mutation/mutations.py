@@ -285,7 +285,7 @@ def mutants() -> Iterator[Mutant]:
         source = file.read_text()
         code = masked(source)
         for kind, find in KINDS.items():
-            if kind == "grant" and file.stem != "_capabilities":
+            if kind == "grant" and file.stem != "_interface":
                 continue
             text = source if kind in ("revoke", "grant") else code
             for ordinal, (start, end, new) in enumerate(find(text), 1):

@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from pgq_sql import AsyncClient, Client, Closed, Enqueued, InvalidArgument, LeaseLost
 from support.clients import live_jobs, run
+from support.install_methods import NEWEST
 from support.servers import wait_until
 from support.sql import scalar
 
@@ -39,7 +40,7 @@ def test_both_clients_have_the_same_methods():
 
 def test_job_lifecycle(database, conn):
     async def scenario(client):
-        assert await client.check() == "0002"
+        assert await client.check() == NEWEST
         enqueued = await client.enqueue("q", {"a": None}, delay=timedelta(0), headers={"h": 1})
         assert enqueued == Enqueued(1, "inserted")
         assert len(await client.enqueue_many("q", [1, None, "x"])) == 3

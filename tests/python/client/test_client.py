@@ -13,6 +13,7 @@ from pgq_sql import Client, Enqueued, Job, Outcome, Swept
 from pgq_sql._db._json import dumps
 from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, TimestampLoader
 from support.clients import claim_one
+from support.install_methods import NEWEST
 
 SECOND = timedelta(seconds=1)
 LONG_AGO = datetime(2000, 1, 1, tzinfo=UTC)
@@ -324,4 +325,4 @@ class TestAdminister:
                 unprivileged.enqueue("q")
 
     def test_schema_version(self, client):
-        assert client.schema_version() == client.check() == "0002"
+        assert client.schema_version() == client.check() == NEWEST

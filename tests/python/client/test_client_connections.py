@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session
 import pgq_sql
 from pgq_sql import Client, Worker
 from support.clients import live_jobs
+from support.install_methods import NEWEST
 from support.servers import wait_until
 from support.workers import Record, running
 
@@ -120,7 +121,7 @@ class TestConnections:
         ).fetchall()
         assert killed == [(True,)]
         wait_until(lambda: len(server.sessions(conn.info.dbname)) == 1)
-        assert client.check() == "0002"
+        assert client.check() == NEWEST
 
     def test_errors_do_not_leak_connections(self, client):
         for _ in range(20):

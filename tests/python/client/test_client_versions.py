@@ -3,6 +3,7 @@
 import asyncio
 import json
 from contextlib import closing
+from datetime import timedelta
 
 import psycopg2
 import pytest
@@ -12,6 +13,7 @@ from pgq_sql._schema import _install
 from pgq_sql._schema._versions import PACKAGE
 from support.cli import pgq
 from support.install_methods import NEWEST
+from support.upgrade import OLDER
 
 NEXT = f"{int(NEWEST) + 1:04}"
 
@@ -35,21 +37,28 @@ def newer(database, conn):
     return database
 
 
-@pytest.fixture(params=["oldest", "newer"])
-def supported(request):
-    return request.getfixturevalue(request.param)
+@pytest.fixture(params=[*OLDER, NEXT])
+def release(request):
+    return request.param
 
 
-def test_check_returns_the_release(oldest, newer, as_role):
-    with Client(oldest) as client:
-        assert client.check() == "0001"
+@pytest.fixture
+def supported(request, release):
+    if release == NEXT:
+        return request.getfixturevalue("newer")
+    dsn = request.getfixturevalue("empty_database")
+    _install.migrate(dsn, to=release)
+    return dsn
+
+
+def test_every_capability_can_check_a_newer_schema(newer, as_role):
     with Client(newer) as client:
         assert client.min_client_version() == PACKAGE
         for capability in ("producer", "worker", "observer", "admin"):
             assert client.check(conn=as_role(capability)) == NEXT
 
 
-def test_workers_finish_jobs(supported):
+def test_workers_finish_jobs(supported, release):
     seen = []
 
     async def handle(job):
@@ -61,6 +70,7 @@ def test_workers_finish_jobs(supported):
             await AsyncWorker(client, {"q": handle}).run(until_idle=True)
 
     with Client(supported) as client:
+        assert client.check() == release
         client.create_queue("q")
         client.enqueue("q", 1)
         Worker(client, {"q": lambda job: seen.append(job.payload)}).run(until_idle=True)
@@ -71,6 +81,18 @@ def test_workers_finish_jobs(supported):
 
 def test_commands_succeed(supported):
     for command in ("create q", "enqueue q 1", "queues", "stats", "jobs", "dead", "doctor"):
+        pgq(supported, *command.split())
+
+
+@pytest.mark.parametrize("release", OLDER[1:])
+def test_features_of_0002_do_not_need_the_newest_schema(supported):
+    with Client(supported) as client:
+        client.create_queue("q", max_run_time=timedelta(minutes=1))
+        job_id = client.enqueue("q", 1, external_id="x", keep_done=timedelta(minutes=1)).job_id
+        Worker(client, {"q": lambda job: job.payload}).run(until_idle=True)
+        assert client.get_job_by_external_id("q", "x").job_id == job_id
+        assert client.get_job(job_id).state == "done"
+    for command in ("workers", f"explain {job_id}", "export q"):
         pgq(supported, *command.split())
 
 

@@ -163,7 +163,7 @@ def test_a_failure_in_the_middle_leaves_nothing(
     monkeypatch.setattr(
         _releases,
         "upgrade",
-        lambda release: [*sound(release), f"select 1 / ({NEWEST} - {release});"],
+        lambda release, **how: [*sound(release, **how), f"select 1 / ({NEWEST} - {release});"],
     )
     with pytest.raises(psycopg.errors.DivisionByZero):
         _install.migrate(empty_database)

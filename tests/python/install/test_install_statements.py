@@ -8,7 +8,7 @@ from typing import Any
 import pglast
 import pytest
 
-from pgq_sql._schema._releases import split
+from pgq_sql._schema._split import split
 from support.servers import ROOT
 
 CUTS = {

@@ -7,6 +7,7 @@ from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
 from support.install_methods import NEWEST, alembic, pgq, psql, run
 from support.restore import assert_queues_work, login, populate, programs, same_rows
+from support.upgrade import OLDER
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 TRUNCATE_ALL = """
@@ -126,7 +127,7 @@ def test_schema_only_restore(repair, target, empty_database, database, dump):
     assert _install.installed(target) == NEWEST
 
 
-@pytest.mark.parametrize("release", ["0001", NEWEST])
+@pytest.mark.parametrize("release", [*OLDER, NEWEST])
 def test_capabilities_survive_truncating_all_tables(release, database, conn, as_role):
     _install.migrate(database, to=release, downgrade=True)
     granted = {(as_role(capability).info.user, capability) for capability in CAPABILITIES}

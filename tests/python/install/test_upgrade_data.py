@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any
 import psycopg
 import pytest
 
+from pgq_sql._schema import _releases
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST
 from support.servers import Server, install, wait_until
-from support.upgrade import PREVIOUS, Connection, column, installed, migrate, value
+from support.upgrade import OLDER, Connection, column, installed, migrate, value
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
@@ -59,9 +60,18 @@ VIEWS = (
 )
 
 
+@pytest.fixture(scope="module", params=OLDER)
+def older(request) -> str:
+    """The release at which a test's database starts."""
+    return request.param
+
+
+from_0001 = pytest.mark.parametrize("older", ["0001"], indirect=True)
+
+
 @pytest.fixture(scope="module")
-def template(server: Server) -> Iterator[str]:
-    with installed(server, PREVIOUS) as name:
+def template(server: Server, older: str) -> Iterator[str]:
+    with installed(server, older) as name:
         yield name
 
 
@@ -154,6 +164,7 @@ def finish_jobs(roles: dict[str, Connection]) -> None:
 @pytest.mark.parametrize("method", METHODS, ids=METHODS.values())
 def test_upgrade_downgrade_and_upgrade_preserve_data(
     method: Callable[[str, str, str, Path], object],
+    older: str,
     database: str,
     conn: Connection,
     as_role: AsRole,
@@ -161,13 +172,24 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
 ) -> None:
     roles = create_roles(as_role)
     populate(conn)
-    for start, end in ((PREVIOUS, NEWEST), (NEWEST, PREVIOUS), (PREVIOUS, NEWEST)):
+    for start, end in ((older, NEWEST), (NEWEST, older), (older, NEWEST)):
         before = contents(conn)
         method(database, start, end, tmp_path)
         assert value(conn, "select schema_version()") == end
         assert contents(conn) == before
         write_history(conn)
     finish_jobs(roles)
+
+
+@pytest.mark.parametrize("method", METHODS, ids=METHODS.values())
+def test_every_method_gives_the_catalog_of_a_direct_installation(
+    method, older, fresh_catalog, database, conn, tmp_path
+):
+    before = catalog.read(conn)
+    method(database, older, NEWEST, tmp_path)
+    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+    method(database, NEWEST, older, tmp_path)
+    assert catalog.read(conn) == before
 
 
 def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
@@ -178,19 +200,20 @@ def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None
 
 
 def test_jobs_of_the_new_release_finish_after_a_downgrade(
-    conn: Connection, as_role: AsRole
+    older: str, conn: Connection, as_role: AsRole
 ) -> None:
     write_history(conn)
     migrate(conn)
     roles = create_roles(as_role)
     populate(conn)
     before = contents(conn)
-    migrate(conn, NEWEST, PREVIOUS)
+    migrate(conn, older)
     assert contents(conn) == before
     finish_jobs(roles)
 
 
-def test_schedules_keep_their_meaning(conn: Connection) -> None:
+@from_0001
+def test_schedules_keep_their_meaning(older: str, conn: Connection) -> None:
     released = "select schedule('old', 'q', '0 9 1,31 * 5-7', timezone => 'Etc/GMT+05')"
     conn.execute("select create_queue('q')")
     assert value(conn, released) is True
@@ -201,42 +224,88 @@ def test_schedules_keep_their_meaning(conn: Connection) -> None:
         " schedule('zone', 'q', '@daily', timezone => 'cet'), schedule('any', 'q', '0 0 ? * 1')"
     )
     with pytest.raises(psycopg.Error, match='cannot run these schedules: "last", "nth", "zone"'):
-        migrate(conn, NEWEST, PREVIOUS)
+        migrate(conn, older)
     conn.rollback()
     conn.execute("select unschedule('last'), unschedule('nth'), unschedule('zone')")
-    migrate(conn, NEWEST, PREVIOUS)
+    migrate(conn, older)
     assert value(conn, released) is False
 
 
+@from_0001
 def test_no_schedule_prevents_removing_the_schema(conn: Connection) -> None:
     migrate(conn)
     conn.execute("select create_queue('q'), schedule('last', 'q', '0 0 L * *')")
-    migrate(conn, NEWEST, "base")
+    migrate(conn, "base")
     assert value(conn, "select to_regnamespace('pgq_sql')") is None
 
 
-def without_retired(conn, fresh):
-    """Return the catalog without the old private functions, which stay for one release."""
+def without_retired(conn, fresh, start):
+    """Return the catalog without the private functions that stay after an upgrade from `start`."""
     upgraded = catalog.read(conn)
-    for name in upgraded["functions"].keys() - fresh["functions"].keys():
-        assert name.startswith("_")
-        del upgraded["functions"][name]
+    releases = OLDER[OLDER.index(start) :]
+    needed = {key.name for release in releases for key in _releases.definitions(release)}
+    for signature in upgraded["functions"].keys() - fresh["functions"].keys():
+        assert signature.startswith("_")
+        assert signature.partition("(")[0] in needed
+        del upgraded["functions"][signature]
     return upgraded
 
 
-def test_empty_catalog_equals_a_fresh_one(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
+@from_0001
+def test_each_upgrade_drops_the_functions_that_the_one_before_it_kept(conn, fresh_catalog):
+    for release in (*OLDER[1:], NEWEST):
+        migrate(conn, release)
+    assert without_retired(conn, fresh_catalog, OLDER[-1]) == fresh_catalog
+
+
+def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalog):
+    conn.execute("alter function claim set jit = on; drop function pause_queue")
+    conn.execute("alter function ack reset search_path")
+    migrate(conn)
+    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+    assert conn.execute("select * from doctor()").fetchall() == []
+
+
+def test_upgrade_records_the_capabilities_of_a_role_without_a_row(conn, as_role):
+    name = as_role("worker").info.user
+    conn.execute("delete from access_grant")
+    migrate(conn)
+    assert conn.execute("select role, capability from access_grant").fetchall() == [
+        (name, "worker")
+    ]
+    assert value(conn, "select has_function_privilege(%s, 'poll_queues'::regproc, 'execute')", name)
+
+
+@from_0001
+def test_the_interface_names_the_first_release_of_each_object(conn):
+    migrate(conn)
+    first = {}
+    for release in (*OLDER, NEWEST):
+        for kind, name in _releases.definitions(release):
+            if kind != "comment" and (name[0] != "_" or name == "_now"):
+                first.setdefault((name, kind), release)
+    rows = conn.execute("select name, kind, release from _interface()").fetchall()
+    assert sorted(rows) == sorted((*key, release) for key, release in first.items())
+
+
+def test_empty_catalog_equals_a_fresh_one(
+    older: str, conn: Connection, fresh_catalog: catalog.Catalog
+) -> None:
     previous = catalog.read(conn)
     for _ in range(2):
         migrate(conn)
-        assert without_retired(conn, fresh_catalog) == fresh_catalog
-        migrate(conn, NEWEST, PREVIOUS)
+        assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+        migrate(conn, older)
         assert catalog.read(conn) == previous
 
 
-def test_upgrade_drops_empty_partitions(conn: Connection, fresh_catalog: catalog.Catalog) -> None:
+@from_0001
+def test_upgrade_drops_empty_partitions(
+    older: str, conn: Connection, fresh_catalog: catalog.Catalog
+) -> None:
     conn.execute("select create_queue('q', keep_done => '3 days')")
     migrate(conn)
-    assert without_retired(conn, fresh_catalog) == fresh_catalog
+    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
 
 
 def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:
@@ -259,5 +328,5 @@ def test_upgraded_schema_with_history_can_be_removed(conn: Connection) -> None:
     write_history(conn)
     migrate(conn)
     write_history(conn)
-    migrate(conn, NEWEST, "base")
+    migrate(conn, "base")
     assert catalog.leftovers(conn) == {}

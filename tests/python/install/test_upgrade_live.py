@@ -1,10 +1,11 @@
-"""An upgrade does not fail, deadlock or indefinitely block concurrent calls."""
+"""A migration does not fail, deadlock or indefinitely block concurrent calls."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,7 @@ import pytest
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.servers import Server, wait_for_lock, wait_until
-from support.upgrade import PREVIOUS, Connection, column, installed, migrate, script, value
+from support.upgrade import OLDER, PREVIOUS, Connection, column, installed, migrate, script, value
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
@@ -52,9 +53,25 @@ CALLS = {
 ACK = "select ack(2, 1) = 'acked'"
 
 
+@pytest.fixture(scope="module", params=[*OLDER, NEWEST])
+def start(request) -> str:
+    """The release at which a test's database starts."""
+    return request.param
+
+
+@pytest.fixture
+def end(start: str) -> str:
+    """The target: the newest release, or the previous one for a downgrade from the newest."""
+    return PREVIOUS if start == NEWEST else NEWEST
+
+
+# Only this upgrade locks the views and the history.
+from_0001 = pytest.mark.parametrize("start", ["0001"], indirect=True)
+
+
 @pytest.fixture(scope="module")
-def template(server: Server) -> Iterator[str]:
-    with installed(server, PREVIOUS, SETUP) as name:
+def template(server: Server, start: str) -> Iterator[str]:
+    with installed(server, start, SETUP) as name:
         yield name
 
 
@@ -96,12 +113,12 @@ def check_calls(conn: Connection, release: str) -> None:
 
 
 @pytest.mark.parametrize("arguments", ["", ", group_key => 'g', dedup_key => 'k', priority => 1"])
-def test_open_producer_does_not_block_the_upgrade(
-    arguments: str, session: Session, conn: Connection
+def test_open_producer_does_not_block_the_migration(
+    end: str, arguments: str, session: Session, conn: Connection
 ) -> None:
     producer = begin(session(), f"select enqueue('q', '1'{arguments})")
-    migrate(session())
-    check_calls(conn, NEWEST)
+    migrate(session(), end)
+    check_calls(conn, end)
     producer.execute("select enqueue('q', '2')")
     producer.commit()
     claimed = column(conn, "select payload::text from claim('q', 'w', 100)")
@@ -109,12 +126,13 @@ def test_open_producer_does_not_block_the_upgrade(
 
 
 @pytest.mark.parametrize("statement", ["table jobs", "table done_jobs", CALLS["get_job"], ACK])
+@from_0001
 def test_calls_succeed_while_the_upgrade_retries(
     statement: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
     blocker = begin(session(), statement)
     upgrade = start_blocked_upgrade(session, pool)
-    check_calls(conn, PREVIOUS)
+    check_calls(conn, "0001")
     assert not upgrade.done()
     blocker.commit()
     history = column(conn, "select job_id from done_jobs order by 1")
@@ -124,6 +142,7 @@ def test_calls_succeed_while_the_upgrade_retries(
 
 
 @pytest.mark.parametrize("method", ["pgq migrate", "application, psycopg"])
+@from_0001
 def test_upgrade_keeps_rows_committed_while_it_waits(
     method: str,
     database: str,
@@ -138,7 +157,7 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
     blocker = begin(session(), "select cancel(31)")
     setting = "default_transaction_isolation = 'repeatable read'"
     conn.execute(f"alter database {conn.info.dbname} set {setting}".encode())
-    upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+    upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, "0001", NEWEST, tmp_path)
     waiting = "select pid from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
     wait_until(lambda: upgrade.done() or column(conn, waiting, blocker.info.backend_pid), 30)
     blocker.execute("select grant_access(%s, 'observer')", [observer.info.user])
@@ -147,34 +166,34 @@ def test_upgrade_keeps_rows_committed_while_it_waits(
         with pytest.raises(AssertionError, match="overlaps a change of privileges") as failed:
             upgrade.result()
         assert "end $release$" not in str(failed.value)
-        upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, PREVIOUS, NEWEST, tmp_path)
+        upgrade = pool.submit(INSTALL_METHODS[method].migrate, database, "0001", NEWEST, tmp_path)
     upgrade.result()
     assert value(conn, "select state from get_job(31)") == "cancelled"
     assert value(observer, "select state from pgq_sql.get_job(31)") == "cancelled"
 
 
 @pytest.mark.parametrize("ack", ["ack(2, 1)", "ack_many('{2}', '{1}')"])
-def test_open_consumer_adds_a_child_before_and_acks_after(ack, session, conn):
+def test_open_consumer_adds_a_child_before_and_acks_after(end: str, ack, session, conn):
     consumer = begin(session(), "select claim('q', 'w'); select enqueue('q', parent_id => 2)")
-    migrate(session())
+    migrate(session(), end)
     consumer.execute(f"select {ack}")
     consumer.commit()
     assert value(conn, "select state from get_job(2)") == "waiting"
 
 
-def test_snapshot_from_before_the_upgrade_sees_history(session: Session) -> None:
+def test_snapshot_from_before_the_migration_sees_history(end: str, session: Session) -> None:
     reader = begin(session(), "set transaction isolation level repeatable read; select 1")
-    migrate(session())
+    migrate(session(), end)
     for name in ("get_job", "list_jobs", "view", "enqueue", "claim and ack"):
         assert value(reader, CALLS[name]), name
     reader.commit()
 
 
 def test_open_producer_keeps_its_dependency(
-    session: Session, conn: Connection, pool: ThreadPoolExecutor
+    end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
     producer = begin(session(), "select enqueue('q', '1', depends_on => '{2}')")
-    migrate(session())
+    migrate(session(), end)
     producer.commit()
     claim = "select payload::text from claim('q', 'w', 100)"
     assert "1" not in column(conn, claim)
@@ -183,6 +202,7 @@ def test_open_producer_keeps_its_dependency(
 
 
 @pytest.mark.parametrize("first", [ACK, "table jobs", "table queues", "table access_grant"])
+@from_0001
 def test_no_lock_order_causes_a_deadlock(
     first: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
@@ -190,12 +210,13 @@ def test_no_lock_order_causes_a_deadlock(
     caller = begin(session(), first)
     upgrade = start_blocked_upgrade(session, pool)
     assert value(caller, CALLS["view"])
-    check_calls(caller, PREVIOUS)
+    check_calls(caller, "0001")
     caller.commit()
     upgrade.result()
     check_calls(conn, NEWEST)
 
 
+@from_0001
 def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
     database: str, session: Session, conn: Connection
 ) -> None:
@@ -207,64 +228,49 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
     assert "Traceback" not in error
     blocker.commit()
     assert catalog.read(conn) == before
-    check_calls(conn, PREVIOUS)
+    check_calls(conn, "0001")
     migrate(session())
     check_calls(conn, NEWEST)
 
 
-@pytest.mark.parametrize(
-    ("call", "lock", "finished"),
-    [
-        pytest.param(
-            "select job_id > 0 from enqueue('q', dedup_key => 'k')",
-            PAUSE.format("dedup"),
-            0,
-            id="enqueue",
-        ),
-        pytest.param(CALLS["depends_on"], PAUSE.format("link"), 0, id="enqueue with depends_on"),
-        # A session's first claim from a queue runs maintenance, which deletes from dead_job.
-        pytest.param(
-            "select count(*) = 1 from claim('unused', 'w')",
-            PAUSE.format("dead_job"),
-            0,
-            id="claim",
-        ),
-        pytest.param(ACK, "select require_lease(2, 1)", 1, id="ack before delete"),
-        pytest.param(ACK, None, 1, id="ack before history insert"),
-        pytest.param("select cancel(31) = 'cancelled'", None, 1, id="cancel into empty partition"),
-        pytest.param(
-            CALLS["create_queue"], PAUSE.format("lane"), 0, id="create_queue before insert"
-        ),
-        pytest.param(
-            "select create_queue('new', keep_done => '99 days')",
-            None,
-            0,
-            id="create_queue before new partition",
-        ),
-        pytest.param("select alter_queue('q', keep_done => '99 days')", None, 0, id="alter_queue"),
-        pytest.param(CALLS["sweep"], PAUSE.format("dead_job"), 0, id="sweep"),
-        pytest.param(CALLS["get_job"], None, 0, id="get_job"),
-        # The old bodies of these two do not read done_job_legacy; docs/howto/upgrade.md says so.
-        pytest.param("select count(*) = 10 from list_jobs('q', n => 10)", None, 0, id="list_jobs"),
-        pytest.param("select ready > 0 from queue_stats('q')", None, 0, id="queue_stats"),
-    ],
-)
-def test_call_in_progress_succeeds_after_the_upgrade(
-    call: str,
-    lock: str | None,
-    finished: int,
-    session: Session,
-    conn: Connection,
-    pool: ThreadPoolExecutor,
-) -> None:
-    """The call starts in the old functions and resumes after the upgrade commits.
+# A call, the statement of a third session that makes it wait, and the jobs that it finishes.
+PAUSED = {
+    "enqueue": ("select job_id > 0 from enqueue('q', dedup_key => 'k')", PAUSE.format("dedup"), 0),
+    "enqueue with depends_on": (CALLS["depends_on"], PAUSE.format("link"), 0),
+    # A session's first claim from a queue runs maintenance, which deletes from dead_job.
+    "claim": ("select count(*) = 1 from claim('unused', 'w')", PAUSE.format("dead_job"), 0),
+    "ack before delete": (ACK, "select require_lease(2, 1)", 1),
+    "create_queue before insert": (CALLS["create_queue"], PAUSE.format("lane"), 0),
+    "sweep": (CALLS["sweep"], PAUSE.format("dead_job"), 0),
+}
+# These wait for a lock of the upgrade from 0001.
+BLOCKED = {
+    "ack before history insert": (ACK, None, 1),
+    "cancel into empty partition": ("select cancel(31) = 'cancelled'", None, 1),
+    "create_queue before partition": ("select create_queue('n', keep_done => '99 days')", None, 0),
+    "alter_queue": ("select alter_queue('q', keep_done => '99 days')", None, 0),
+    "get_job": (CALLS["get_job"], None, 0),
+    # The old bodies of these two do not read done_job_legacy; docs/howto/upgrade.md says so.
+    "list_jobs": ("select count(*) = 10 from list_jobs('q', n => 10)", None, 0),
+    "queue_stats": ("select ready > 0 from queue_stats('q')", None, 0),
+}
 
-    It waits for a lock of the upgrade, or for the one that a third session takes with `lock`.
-    """
+
+@pytest.mark.parametrize(
+    ("start", "case"),
+    [*product(["0001"], BLOCKED), *product([*OLDER, NEWEST], PAUSED)],
+    indirect=["start"],
+    scope="module",
+)
+def test_call_in_progress_succeeds_after_the_migration(
+    case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
+) -> None:
+    """The call starts in the old functions and resumes after the migration commits."""
+    call, lock, finished = (PAUSED | BLOCKED)[case]
     caller, migrator, blocker = session(), session(), session()
-    check_calls(caller, PREVIOUS)  # Compiles the old functions and caches their plans.
+    check_calls(caller, start)  # Compiles the old functions and caches their plans.
     history = value(conn, "select count(*) from done_jobs")
-    migrator.execute(script(PREVIOUS, NEWEST))
+    migrator.execute(script(start, end))
     if lock:
         begin(blocker, lock)
     result = pool.submit(value, caller, call)
@@ -273,10 +279,33 @@ def test_call_in_progress_succeeds_after_the_upgrade(
     blocker.commit()
     assert result.result()
     assert value(conn, "select count(*) from done_jobs") == history + finished
-    check_calls(caller, NEWEST)
+    check_calls(caller, end)
 
 
-def test_prepared_statements_succeed_after_the_upgrade(session: Session, conn: Connection) -> None:
+@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
+def test_open_readers_and_consumers_do_not_block_a_change_of_functions(end, session, conn):
+    caller = begin(session(), f"table all_jobs; table queues; {ACK}")
+    migrate(session(), end)
+    check_calls(caller, end)
+    caller.commit()
+    assert value(conn, "select state from get_job(2)") == "done"
+
+
+@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
+def test_migration_waits_for_a_change_of_privileges(start, end, session, conn, pool, as_role):
+    observer, migrator = as_role(), session()
+    granting = begin(session(), f"select grant_access('{observer.info.user}', 'observer')")
+    migration = pool.submit(migrate, migrator, end)
+    wait_for_lock(conn, migrator.info.backend_pid)
+    check_calls(conn, start)
+    granting.commit()
+    migration.result()
+    assert value(observer, "select pgq_sql.schema_version()") == end
+
+
+def test_prepared_statements_succeed_after_the_migration(
+    end: str, session: Session, conn: Connection
+) -> None:
     """A prepared `select *` raises an error if its result columns have changed."""
     views = column(conn, "select viewname from pg_views where schemaname = 'pgq_sql'")
     functions = ["enqueue('q')", "enqueue_many('q', '{1}')", "claim('q', 'w')", "pop('q')"]
@@ -290,10 +319,11 @@ def test_prepared_statements_succeed_after_the_upgrade(session: Session, conn: C
         return [any(column(conn, f"execute s{number}")) for number in range(len(statements))]
 
     before = returns_rows()
-    migrate(session())
+    migrate(session(), end)
     assert returns_rows() == before
 
 
+@pytest.mark.parametrize("start", OLDER, indirect=True)
 def test_upgrade_keeps_every_function_that_old_code_calls(conn: Connection) -> None:
     """The OID must also stay the same, because a running statement refers to it."""
     query = """

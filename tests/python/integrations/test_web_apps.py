@@ -15,6 +15,7 @@ from psycopg import sql
 from starlette.testclient import TestClient
 
 from pgq_sql import VersionMismatch
+from support.install_methods import NEWEST
 from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import ROOT, wait_until
 from support.workers import kill
@@ -91,7 +92,7 @@ class TestStarlette:
         before = files()
         tasks = app.app.router.lifespan_context = Tasks(app.app.router.lifespan_context)
         with TestClient(app.app) as browser:
-            assert browser.get("/healthz").json() == {"schema": "0002"}
+            assert browser.get("/healthz").json() == {"schema": NEWEST}
             responses = [browser.post("/orders", json={"total": n}) for n in range(5)]
             assert [response.json() for response in responses] == [
                 {"order": n + 1} for n in range(5)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import io
+import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
-from typing import Any
 
 import psycopg
 import pytest
@@ -17,12 +18,10 @@ from alembic import command
 from alembic.config import Config
 
 import build_sql
-from pgq_sql._schema import _install, _releases
+from pgq_sql._schema import _definitions, _install, _releases
 from support import catalog
 from support.install_methods import psql, run
-from support.servers import ROOT
-
-Connection = psycopg.Connection[Any]
+from support.servers import ROOT, wait_until
 
 TABLE = """\
 create table thing (
@@ -295,104 +294,271 @@ def test_freeze_rejects_a_wrong_schema_version(tree):
     assert not (tree.root / "migrations/releases/SHA256SUMS").exists()
 
 
-@pytest.fixture
-def two_releases(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Iterator[Tree]:
-    """Release 0001 is frozen; 0002 adds a column and a function, and changes another function."""
+def begin_release(tree, release, up="", down=""):
+    """Freeze the current release, and open the next one."""
     tree.build()
     tree.build("--freeze")
-    first = {path: text for path, text in tree.files().items() if "0001" in path}
-    tree.write("sql/tables/thing.sql", TABLE.replace("\n);", ",\n  note text\n);", 1))
-    tree.write("sql/views/things.sql", VIEW.replace("select id", "select id, note"))
-    tree.function("hello", "two")
-    tree.add("functions/bye.sql", FUNCTION.format(name="bye", text="bye"))
-    (tree.root / "migrations/releases/0002").mkdir()
-    assert "0002/up.sql is missing: write the step up of the tables" in tree.build(fails=True)
-    tree.write("migrations/releases/0002/up.sql", "alter table thing add column note text;\n")
-    assert "0002/down.sql is missing: write the step down" in tree.build(fails=True)
-    tree.write(
-        "migrations/releases/0002/down.sql",
-        "drop function bye;\ndrop view things;\nalter table thing drop column note;\n",
-    )
-    assert tree.build() == (
-        "wrote migrations/releases/0002/routines.sql\n"
-        "wrote migrations/releases/0002/comments.sql\nwrote sql/pgq_sql.sql\n"
-    )
-    assert "versions/0002_<name>.py is missing" in tree.build("--freeze", fails=True)
-    version = tree.read("migrations/versions/0001_initial.py")
-    version = version.replace('revision = "0001"\ndown_revision = None',
-                              'revision = "0002"\ndown_revision = "0001"')  # fmt: skip
-    tree.write("migrations/versions/0002_more.py", version)
-    tree.schema_version("0002")
-    tree.build()
-    assert tree.build("--freeze") == "release 0002 is frozen\n"
-    assert {path: text for path, text in tree.files().items() if "0001" in path} == first
+    previous = f"{int(release) - 1:04}"
+    revision = (ROOT / "migrations/versions/0002_package_0_2.py").read_text()
+    revision = revision.replace('"0002"', repr(release)).replace('"0001"', repr(previous), 1)
+    tree.write(f"migrations/versions/{release}_next.py", revision)
+    tree.write(f"migrations/releases/{release}/up.sql", up)
+    tree.write(f"migrations/releases/{release}/down.sql", down)
 
+
+def changes(tree, release="0002"):
+    """Build, and return what the release stores."""
+    tree.build()
+    return _definitions.parse(tree.read(f"migrations/releases/{release}/changes.sql"))
+
+
+def lock(*locks):
+    array = ", ".join(f"{{{each}}}" for each in locks)
+    return f"do $$ begin perform _lock_for_migration('{{{array}}}'); end $$;\n"
+
+
+def expression(name, value):
+    """The source of a private function whose body PostgreSQL parses when it is created."""
+    return (
+        f"-- {name}: returns a number.\n--\n-- Locks:  none.\n"
+        f"create or replace function {name}() returns bigint\nlanguage sql\nreturn {value};\n"
+    )
+
+
+def test_a_release_stores_only_what_changes(tree):
+    tree.add("functions/_one.sql", expression("_one", 1))
+    begin_release(tree, "0002")
+    (tree.root / "sql/functions/_one.sql").unlink()
+    tree.write("sql/manifest.txt", tree.read("sql/manifest.txt").replace("/_one", "/moved/_one"))
+    path = "sql/functions/moved/_one.sql"
+    tree.write(path, expression("_one", 1).replace("none.", "none at all."))
+    assert changes(tree) == {}
+    tree.write(path, expression("_one", 1).replace("a number", "one"))
+    assert list(changes(tree)) == [("comment", "function _one")]
+    tree.write(path, expression("_one", 1))
+    tree.function("hello", "two")
+    assert list(changes(tree)) == [("function", "hello")]
+
+
+def test_a_release_needs_steps_that_lock_the_relations_it_changes(tree):
+    tree.write("sql/tables/thing.sql", f"{TABLE}comment on table thing is 'Old.';")
+    begin_release(tree, "0002")
+    tree.write("sql/tables/thing.sql", f"{TABLE}comment on table thing is 'New.';")
+    tree.write("sql/views/things.sql", VIEW.replace("thing;", "thing where id > 0;"))
+    tree.add("views/added.sql", VIEW.replace("things", "added"))
+    for step in ("up", "down"):
+        path = f"migrations/releases/0002/{step}.sql"
+        (tree.root / path).unlink()
+        assert f"{path} is missing: write the step {step}" in tree.build(fails=True)
+        tree.write(path, "")
+        message = f"{path} must pass these to _lock_for_migration: thing, things\n"
+        assert tree.build(fails=True) == message
+        tree.write(path, lock("thing, comment", "things, view"))
+    tree.build()
+
+
+RELEASES = ("0001", "0002", "0003", "0004")
+# The functions that each release removes.
+RETIRED = {"0002": {"_first()", "_uses_first()"}, "0003": {"_second()"}}
+VIEW_COMMENT = "comment on column things.id is 'The id.';\n"
+
+
+@pytest.fixture(scope="module")
+def history(tmp_path_factory):
+    """A tree with four releases, and the text of its file for psql at each of them."""
+    tree, singles = Tree(tmp_path_factory.mktemp("history")), {}
+
+    def routines(*paths):
+        tables = [f"tables/{path.name}" for path in sorted(tree.root.glob("sql/tables/*"))]
+        common = ["functions/_finish_release.sql", "functions/schema_version.sql"]
+        tree.manifest(*tables, *common, *paths, "functions/hello.sql", "views/all_things.sql")
+
+    def define(**values):
+        for name, value in values.items():
+            if value is None:
+                (tree.root / f"sql/functions/{name}.sql").unlink()
+            else:
+                tree.write(f"sql/functions/{name}.sql", expression(name, value))
+
+    def finish(release, names):
+        routines(*(f"{'functions' if n[0] == '_' else 'views'}/{n}.sql" for n in names.split()))
+        tree.schema_version(release)
+        tree.build()
+        singles[release] = tree.read("sql/pgq_sql.sql")
+
+    tree.write("sql/tables/thing.sql", f"{TABLE}comment on table thing is 'First.';")
+    tree.write("sql/views/things.sql", VIEW + VIEW_COMMENT)
+    tree.write("sql/views/all_things.sql", "create or replace view all_things as table things;")
+    define(_first=1, _uses_first="_first()", _caller="_uses_first()", _top="_caller()")
+    finish("0001", "_first _uses_first _caller _top things")
+
+    # Removes functions that depend on each other. An existing function calls an added one.
+    count_step = "do $$ begin perform nextval(to_regclass('public.steps')); end $$;"
+    begin_release(tree, "0002", up=lock("all_things, view") + count_step)
+    define(_first=None, _uses_first=None, _second=2, _caller="_second()")
+    tree.function("hello", "two")
+    finish("0002", "_second _caller _top things")
+
+    # Adds a column, a table and a view. The existing view and functions use them.
+    locks = ("thing, access exclusive", "things, view")
+    note = "create table note (id bigint);\n"
+    begin_release(
+        tree,
+        "0003",
+        up=f"{note}{lock(*locks)}alter table thing add column size bigint;",
+        down=f"{lock(*locks, 'note, access exclusive', 'notes, view')}"
+        "-- After the definitions.\ndrop table note;\nalter table thing drop column size;",
+    )
+    tree.write("sql/tables/note.sql", f"{note}comment on table note is 'Notes.';")
+    tree.write(
+        "sql/tables/thing.sql",
+        TABLE.replace("\n);", ",\n  size bigint\n);", 1)
+        + "comment on table thing is 'Third.';\ncomment on column thing.size is 'The size.';",
+    )
+    view = VIEW.replace("thing;", "thing where size is distinct from _a_count();")
+    tree.write("sql/views/things.sql", view + VIEW_COMMENT)
+    tree.write("sql/views/notes.sql", "create or replace view notes as select _z_zero() from note;")
+    define(_second=None, _z_zero=0, _a_count="(select count(*) from notes)", _caller="_a_count()")
+    finish("0003", "_z_zero notes _a_count _caller _top things")
+
+    # Changes one function.
+    begin_release(tree, "0004")
+    tree.function("hello", "four")
+    finish("0004", "_z_zero notes _a_count _caller _top things")
+    return tree, singles
+
+
+@pytest.fixture
+def releases(history, monkeypatch):
+    """Make the installer use the releases of `history`."""
+    tree, _ = history
     monkeypatch.setattr(_releases, "_folder", lambda: tree.root / "migrations/releases")
-    for cached in (_releases.path, _releases.read):
+    caches = (_releases.path, _releases.read, _releases.definitions)
+    for cached in caches:
         cached.cache_clear()
     yield tree
-    for cached in (_releases.path, _releases.read):
+    for cached in caches:
         cached.cache_clear()
 
 
-def test_releases_follow_each_other(
-    two_releases: Tree, empty_database: str, tmp_path: Path
-) -> None:
-    def go(to: str) -> catalog.Catalog:
-        _install.migrate(empty_database, to=to, downgrade=True)
-        _install.migrate(empty_database, to=to)
-        return look()
-
-    def look() -> catalog.Catalog:
-        with psycopg.connect(empty_database, autocommit=True) as conn:
-            return catalog.read(conn)
-
-    first, second = go("0001"), go("0002")
-    assert first["functions"].keys() == {"_finish_release()", "schema_version()", "hello()"}
-    assert second["functions"].keys() == {*first["functions"], "bye()"}
-    assert "thing.note" in second["columns"]
-    assert go("0001") == first
-    assert go("0002") == second
-    assert go("base") == {}
-    assert _install.migrate(empty_database) == _install.Change("base", "0002")
-    assert look() == second
-
-    # The file for psql gives the same schema as the releases.
-    go("base")
-    psql(empty_database, "-f", two_releases.root / "sql/pgq_sql.sql")
-    assert look() == second
-
-    # Alembic continues from there, one revision at a time.
-    config = Config()
-    config.set_main_option("script_location", str(two_releases.root / "migrations"))
-    steps: list[tuple[Callable[[Config, str], None], str, catalog.Catalog]] = [
-        (command.downgrade, "-1", first), (command.downgrade, "-1", {}),
-        (command.upgrade, "+1", first), (command.upgrade, "+1", second),
-        (command.downgrade, "base", {}), (command.upgrade, "head", second),
-    ]  # fmt: skip
-    monkey = pytest.MonkeyPatch()
-    monkey.setenv("PGQ_DSN", empty_database)
-    for move, target, wanted in steps:
-        move(config, target)
-        assert look() == wanted
-    monkey.undo()
+@pytest.fixture(scope="module")
+def direct(history, server):
+    """The catalog of each release, as its file for psql installs it."""
+    catalogs = {"base": {}}
+    for release, text in history[1].items():
+        with server.database() as name, psycopg.connect(server.dsn(name, server.owner)) as conn:
+            psql(server.dsn(name, server.owner), text=text)
+            catalogs[release] = catalog.read(conn)
+    return catalogs
 
 
-def test_scripts_between_releases(two_releases: Tree, empty_database: str) -> None:
-    def apply(start: str, end: str, *, fails: bool = False) -> str:
-        statements = "\n".join(_install.script("pgq_sql", start, end))
-        return psql(empty_database, text=f"begin;\n{statements}\ncommit;", fails=fails).err
+@pytest.fixture
+def session(empty_database, connect):
+    return lambda: connect(empty_database, options="-c search_path=pgq_sql")
 
-    def at() -> str:
-        with psycopg.connect(empty_database) as conn:
-            return _install.installed(conn)
 
-    for start, end in (("base", "0001"), ("0001", "0002"), ("0002", "0001"), ("0001", "base"),
-                       ("base", "0002"), ("0002", "base")):  # fmt: skip
-        apply(start, end)
-        assert at() == end
-    assert "schema pgq_sql is at base, this script starts from 0001" in apply(
-        "0001", "0002", fails=True
-    )
-    with psycopg.connect(empty_database) as conn:
-        assert catalog.leftovers(conn) == {}
+@pytest.fixture
+def conn(session):
+    return session()
+
+
+@pytest.fixture(params=["migrate", "script", "alembic"])
+def move(request, releases, empty_database, conn, monkeypatch):
+    """Migrates to a release by one of the install methods."""
+
+    def move(end):
+        start = _install.installed(conn)
+        down = _releases.path().index(end) < _releases.path().index(start)
+        if request.param == "migrate":
+            _install.migrate(empty_database, to=end, downgrade=down)
+        elif request.param == "script":
+            conn.execute("\n".join(_install.script("pgq_sql", start, end)))
+        else:
+            config = Config()
+            config.set_main_option("script_location", str(releases.root / "migrations"))
+            monkeypatch.setenv("PGQ_DSN", empty_database)
+            (command.downgrade if down else command.upgrade)(config, end)
+
+    return move
+
+
+def retired(conn, expected):
+    """Assert that the catalog is `expected` except for extra functions, and return those."""
+    found = catalog.read(conn)
+    extra = found.get("functions", {}).keys() - expected.get("functions", {}).keys()
+    for name in extra:
+        del found["functions"][name]
+    assert found == expected
+    return extra
+
+
+@pytest.mark.parametrize(
+    "route",
+    [
+        # Each stop is a release and, after a colon, the releases whose removed functions remain.
+        "0001 0002:0002 0003:0003 0004 0003 0002 0001 base",
+        "0002 0001 0003:0002,0003 0004 0001 0004:0002,0003 base",
+        "0003 0002 0004:0003 0002 base 0004 base",
+    ],
+)
+def test_every_route_gives_the_catalog_of_a_direct_installation(route, move, conn, direct):
+    for stop in route.split():
+        release, *removers = re.split("[:,]", stop)
+        move(release)
+        assert retired(conn, direct[release]) == {n for r in removers for n in RETIRED[r]}, stop
+    assert catalog.leftovers(conn) == {}
+
+
+def test_migrations_in_one_transaction_keep_the_functions_of_the_committed_release(
+    releases, empty_database, conn, direct
+):
+    _install.migrate(empty_database, to="0001")
+    with conn.transaction():
+        for release in RELEASES[1:]:
+            for schema in ("other", "pgq_sql"):
+                _install.apply(conn.execute, schema, lambda _, release=release: release)
+        assert conn.execute("show check_function_bodies").fetchone() == ("on",)
+    assert retired(conn, direct["0004"]) == RETIRED["0002"] | RETIRED["0003"]
+    assert catalog.read(conn, "other") == direct["0004"]
+
+
+@pytest.mark.parametrize(("start", "end"), [("0003", "0004"), ("0004", "0003")])
+def test_a_migration_restores_what_was_edited_or_dropped(start, end, move, conn, direct):
+    move(start)
+    conn.execute("""
+        alter function _finish_release reset search_path;
+        create or replace function _top() returns bigint return -1;
+        drop function _z_zero cascade""")
+    move(end)
+    assert retired(conn, direct[end]) == set()
+
+
+def test_a_migration_does_not_wait_for_readers_of_unchanged_views(move, session):
+    move("0003")
+    reader = session()
+    reader.execute("begin; table all_things")
+    for release in ("0004", "0003"):
+        move(release)
+        assert _install.installed(session()) == release
+
+
+def test_the_first_step_takes_the_locks_of_later_steps(move, conn, session):
+    """Only the second step needs table thing. The first one must not have run while it waits."""
+    move("0001")
+    conn.execute("create sequence public.steps")
+    blocker = session()
+    blocker.execute("begin; table thing")
+    waiting = "select from pg_locks where relation = 'thing'::regclass and not granted"
+    with ThreadPoolExecutor() as pool:
+        upgrade = pool.submit(move, "0003")
+        wait_until(lambda: blocker.execute(waiting).rowcount)
+        started = blocker.execute("select is_called from public.steps").fetchone()
+        blocker.commit()
+        upgrade.result()
+    assert started == (False,)
+    assert conn.execute("select is_called from public.steps").fetchone() == (True,)
+
+
+def test_a_script_rejects_another_starting_release(releases, conn):
+    with pytest.raises(psycopg.Error, match="is at base, this script starts from 0001"):
+        conn.execute("\n".join(_install.script("pgq_sql", "0001", "0002")))

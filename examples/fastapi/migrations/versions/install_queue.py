@@ -9,8 +9,8 @@ down_revision = None
 
 
 def upgrade() -> None:
-    pgq_sql.alembic.upgrade(op, to="0002")
+    pgq_sql.alembic.upgrade(op, to="0003")
 
 
 def downgrade() -> None:
-    pgq_sql.alembic.downgrade(op, from_="0002")
+    pgq_sql.alembic.downgrade(op, from_="0003")

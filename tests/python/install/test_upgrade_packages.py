@@ -1,0 +1,94 @@
+"""The released packages, taken from the Git history, run on the newest schema."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+from bench.harness.baseline import COMMITS, extract_old_package
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from support import catalog
+from support.cluster import new_shard
+from support.install_methods import NEWEST, run
+from support.upgrade import OLDER
+
+# Package 0.1 rejects a newer schema when a worker or a command starts.
+CHECKS_MIN_CLIENT = OLDER[1:]
+
+# The first job upgrades the schema with the current package, while the old worker is running.
+PROGRAM = """
+import os, subprocess, sys
+import pgq_sql
+assert pgq_sql.__file__.startswith(os.getcwd())
+
+def handle(job):
+    if job.payload == "first":
+        subprocess.run([sys.executable, "-m", "pgq_sql", "migrate"], cwd="/", check=True)
+        client.enqueue("q", "second", group_key="g", dedup_key="k")
+        client.enqueue("q", "fails", max_attempts=1)
+    elif job.payload == "fails":
+        raise ValueError
+
+with pgq_sql.Client(os.environ["PGQ_DSN"]) as client:
+    client.create_queue("q")
+    client.enqueue("q", "first")
+    counts = pgq_sql.Worker(client, {"q": handle}).run(until_idle=True)
+    assert counts.acked == 2, counts
+"""
+
+
+@pytest.fixture(scope="module")
+def package(release, tmp_path_factory):
+    """The folder in which Python imports the package of `release`."""
+    try:
+        return extract_old_package(tmp_path_factory.mktemp("package"), release)
+    except (FileNotFoundError, subprocess.CalledProcessError):
+        pytest.skip(f"the Git history does not have commit {COMMITS[release]}")
+
+
+def old_pgq(package, dsn, *arguments):
+    return run(sys.executable, "-m", "pgq_sql", *arguments, dsn=dsn, cwd=package).out
+
+
+@pytest.mark.parametrize("release", OLDER, scope="module")
+def test_client_and_worker_continue_after_an_upgrade(release, package, empty_database):
+    assert f"to {release}" in old_pgq(package, empty_database, "migrate")
+    run(sys.executable, "-c", PROGRAM, dsn=empty_database, cwd=package)
+    with Client(empty_database) as client:
+        assert client.check() == NEWEST
+        assert [job.payload for job in client.list_jobs(state="dead")] == ["fails"]
+
+
+@pytest.mark.parametrize("release", CHECKS_MIN_CLIENT, scope="module")
+def test_worker_and_commands_start_on_the_newest_schema(package, database, conn):
+    before = catalog.read(conn)
+    assert f"is at {NEWEST}: nothing to do" in old_pgq(package, database, "migrate")
+    assert catalog.read(conn) == before
+    run(sys.executable, "-c", PROGRAM, dsn=database, cwd=package)
+    old_pgq(package, database, "enqueue", "q", '"by command"')
+    listed = old_pgq(package, database, "jobs", "--state", "ready", "--json")
+    assert [job["payload"] for job in json.loads(listed)] == ["by command"]
+    assert "q" in old_pgq(package, database, "stats").split()
+    assert json.loads(old_pgq(package, database, "doctor", "--json")) == []
+
+
+@pytest.mark.parametrize("release", CHECKS_MIN_CLIENT, scope="module")
+def test_router_forwards_to_upgraded_shards(
+    release, package, router_server, server, template, empty_database
+):
+    _install.migrate(empty_database, to=release, shard=0)
+    with router_server.database() as name, new_shard(server, template, 1) as second:
+        router = router_server.dsn(name)
+        old_pgq(package, router, "router", "install", empty_database)
+        _install.migrate(empty_database)
+        with Client(router) as client:
+            client.create_queue("before")
+            assert client.enqueue("before", {}).job_id >> 46 == 0
+            for command in (["upgrade"], ["add-shard", second], ["place", "after", "1"]):
+                old_pgq(package, router, "router", *command)
+            client.create_queue("after")
+            assert client.enqueue("after", {}).job_id >> 46 == 1
+            assert [job.queue for job in client.list_jobs()] == ["before", "after"]
+            assert client.schema_version() == NEWEST
