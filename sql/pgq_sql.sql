@@ -1522,6 +1522,170 @@ $$;
 
 comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
 
+-- _fixed_interval: converts a duration to hours, minutes and seconds.
+--
+-- Locks:  none.
+-- Raises: nothing; the duration has passed _check_duration.
+-- Notes:  Days and months depend on the session's time zone: '120 days' is an hour shorter if
+--         daylight saving time begins within it. Here a day is 24 hours, a month 30 days and a year
+--         365.25 days.
+create or replace function _fixed_interval(duration interval)
+returns interval
+language sql
+immutable
+return make_interval(secs => date_part('epoch', duration));
+
+comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
+
+-- _json_bytes: returns the approximate size of a stored JSON value, before compression.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _json_bytes(value jsonb)
+returns integer
+language sql
+stable
+return case when pg_column_compression(value) is null then pg_column_size(value)
+  else octet_length(value::text) end;
+
+comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
+
+-- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No name contains %, ! or ~.
+create or replace function _like_pattern(pattern text)
+returns text
+language sql
+immutable
+return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
+
+comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
+
+-- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
+--
+-- Locks:  none.
+-- Raises: nothing; the duration has passed _check_duration.
+create or replace function _fixed_interval_or_inf(duration interval)
+returns interval
+language sql
+immutable
+return case when isfinite(duration) then _fixed_interval(duration) else duration end;
+
+comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
+
+-- _now: returns the time used for all leases, run times and watermarks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
+--         transaction's age. Tests replace this function to control time.
+create or replace function _now()
+returns timestamptz
+language sql
+volatile
+return clock_timestamp();
+
+comment on function _now is 'Private: returns the time used for all leases, run times and watermarks.';
+
+-- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
+-- operation in the error message.
+--
+-- Locks:  none.
+-- Raises: 25001.
+create or replace function _require_read_committed(what text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if current_setting('transaction_isolation') <> 'read committed' then
+    raise exception '% requires a READ COMMITTED transaction', what
+      using errcode = '25001',
+        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
+  end if;
+end
+$$;
+
+comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
+
+-- _setting_name: returns the name of a session setting that belongs to this installation.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  One session can use several installations in a database, and they must not share a
+--         setting. The planner reduces a call with a literal to a constant.
+create or replace function _setting_name(name text)
+returns text
+language sql
+stable
+return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+
+comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
+
+-- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
+-- a row written in a subtransaction.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _written_by_this_xact(xmin xid)
+returns boolean
+language sql
+stable
+return xmin = pg_current_xact_id()::xid;
+
+comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
+
+-- _first_lane: returns the lowest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return queue_id << 16;
+
+comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
+
+-- _lane_id: returns the id of the lane for a queue and a priority.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_id(queue_id bigint, priority integer default 0)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + (priority::bigint + 32768);
+
+comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
+
+-- _last_lane: returns the highest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _last_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + 65535;
+
+comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
+
+-- _priority_of: returns the priority of a lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _priority_of(lane_id bigint)
+returns integer
+language sql
+immutable
+return ((lane_id & 65535) - 32768)::integer;
+
+comment on function _priority_of is 'Private: returns the priority of a lane.';
+
 -- _queue_of: returns the id of the queue that a lane belongs to.
 --
 -- Locks:  none.
@@ -1535,17 +1699,198 @@ return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
--- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
+-- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _epoch_lock_key()
-returns bigint
+create or replace function _cleanup_item(
+  job_id bigint,
+  lane_id bigint,
+  dedup_key text,
+  group_key text,
+  awaited boolean
+)
+returns loose_end
 language sql
-stable
-return 'timeline'::regclass::bigint << 31;
+immutable
+return case when dedup_key is not null or awaited
+  then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
-comment on function _epoch_lock_key is 'Private: returns the key of the advisory lock that protects a change of the epoch.';
+comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
+
+-- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_parked_group()
+returns integer
+language sql
+immutable
+return 3;
+
+comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
+
+-- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
+--
+-- Locks:  none.
+-- Raises: 22023 if job_id is null.
+-- Notes:  Control functions return this when they cannot change a job. Unlike the jobs view, it
+--         treats an expired lease as running, because only a sweep may recover the job.
+create or replace function _job_state(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  state text;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select case
+    when j.lease_until is not null then 'running'
+    when _is_parked(j.turn) then 'waiting'
+    when j.run_at = 'infinity' then 'suspended'
+    when j.run_at > _now() then 'scheduled'
+    else 'ready' end
+  into state
+  from job j where j.id = _job_state.job_id;
+  return coalesce(state, 'gone');
+end
+$$;
+
+comment on function _job_state is 'Private: returns running, waiting, suspended, scheduled, ready or gone for a job.';
+
+-- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lost_or_gone(job_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+begin
+  if exists (select from job j where j.id = _lost_or_gone.job_id) then
+    return 'lost';
+  end if;
+  return 'gone';
+end
+$$;
+
+comment on function _lost_or_gone is 'Private: returns the outcome for a stale lease: lost if the job is live, else gone.';
+
+-- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
+create or replace function _needs_evaluation(linked boolean, children bigint)
+returns boolean
+language sql
+immutable
+return (linked and children is null) is true;
+
+comment on function _needs_evaluation is 'Private: returns whether a job has links that no claim has evaluated yet.';
+
+-- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_holds_slot()
+returns integer
+language sql
+immutable
+return 1;
+
+comment on function _turn_holds_slot is 'Private: returns job.turn for a job that holds a slot of its group.';
+
+-- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_parked_dependency()
+returns integer
+language sql
+immutable
+return 4;
+
+comment on function _turn_parked_dependency is 'Private: returns job.turn for a job that is parked until another job ends.';
+
+-- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_queued()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _turn_queued is 'Private: returns job.turn for a job that is at its original position, or is suspended.';
+
+-- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _turn_unparked()
+returns integer
+language sql
+immutable
+return 2;
+
+comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
+
+-- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_parked(turn smallint)
+returns boolean
+language sql
+immutable
+return turn >= _turn_parked_group();
+
+comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
+
+-- _check_queue_name: rejects an invalid or reserved queue name.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_queue_name(queue text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if queue is null then
+    raise exception 'queue must not be null' using errcode = '22023';
+  end if;
+  if queue collate "C" !~ '^[A-Za-z0-9_.:/-]{1,100}$' then
+    raise exception 'queue name is not valid'
+      using errcode = '22023',
+        detail = format('queue "%s"', left(queue, 200)),
+        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
+  end if;
+  if starts_with(queue collate "C", 'pgq.') then
+    raise exception 'queue name is reserved'
+      using errcode = '22023',
+        detail = format('queue "%s"', queue),
+        hint = 'Choose a name that does not start with "pgq.".';
+  end if;
+end
+$$;
+
+comment on function _check_queue_name is 'Private: rejects an invalid or reserved queue name.';
 
 -- _find_queue: returns the current version of the named queue.
 --
@@ -1578,32 +1923,64 @@ $$;
 
 comment on function _find_queue is 'Private: returns the current version of the named queue.';
 
--- _first_lane: returns the lowest possible lane id of a queue.
+-- _lock_queue_table: serializes transactions that create, alter or drop queues.
+--
+-- Locks:  table queue until the transaction ends. Readers are not blocked.
+-- Raises: 25001 if linking is true and the transaction is not READ COMMITTED.
+-- Notes:  Callers take this lock first, so they hold no other lock while they wait. `linking` means
+--         that the change can add or remove a dead-letter route. An old snapshot could miss a
+--         concurrently added route, and so allow a cycle or a route to a dropped queue.
+create or replace function _lock_queue_table(linking boolean default false)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if linking then
+    perform _require_read_committed('dropping a queue or setting dead_letter_queue');
+  end if;
+  lock table queue in share row exclusive mode;
+end
+$$;
+
+comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
+
+-- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _first_lane(queue_id bigint)
-returns bigint
+create or replace function _policy_frees_key_on_claim(policy text)
+returns boolean
 language sql
 immutable
-return queue_id << 16;
+return policy in ('short', 'stately');
 
-comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
+comment on function _policy_frees_key_on_claim is 'Private: returns whether a queue policy frees a key when its job is claimed.';
 
--- _fixed_interval: converts a duration to hours, minutes and seconds.
+-- _policy_serializes: returns whether a queue policy runs one job per key at a time.
 --
 -- Locks:  none.
--- Raises: nothing; the duration has passed _check_duration.
--- Notes:  Days and months depend on the session's time zone: '120 days' is an hour shorter if
---         daylight saving time begins within it. Here a day is 24 hours, a month 30 days and a year
---         365.25 days.
-create or replace function _fixed_interval(duration interval)
-returns interval
+-- Raises: nothing.
+create or replace function _policy_serializes(policy text)
+returns boolean
 language sql
 immutable
-return make_interval(secs => date_part('epoch', duration));
+return policy in ('singleton', 'stately', 'exclusive');
 
-comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
+comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
+
+-- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _epoch_lock_key()
+returns bigint
+language sql
+stable
+return 'timeline'::regclass::bigint << 31;
+
+comment on function _epoch_lock_key is 'Private: returns the key of the advisory lock that protects a change of the epoch.';
 
 -- _flush_wal: flushes the WAL to disk without a commit.
 --
@@ -1680,18 +2057,6 @@ $$;
 
 comment on function _handle_failover is 'Private: starts a new epoch if the server''s WAL timeline has changed, or if the server has emptied unlogged tables.';
 
--- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _turn_parked_group()
-returns integer
-language sql
-immutable
-return 3;
-
-comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
-
 -- _is_unlogged: returns whether set_storage has made this installation unlogged.
 --
 -- Locks:  none.
@@ -1706,212 +2071,6 @@ as $$
 $$;
 
 comment on function _is_unlogged is 'Private: returns whether set_storage has made this installation unlogged.';
-
--- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
---
--- Locks:  none.
--- Raises: 22023 if job_id is null.
--- Notes:  Control functions return this when they cannot change a job. Unlike the jobs view, it
---         treats an expired lease as running, because only a sweep may recover the job.
-create or replace function _job_state(job_id bigint)
-returns text
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  state text;
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select case
-    when j.lease_until is not null then 'running'
-    when _is_parked(j.turn) then 'waiting'
-    when j.run_at = 'infinity' then 'suspended'
-    when j.run_at > _now() then 'scheduled'
-    else 'ready' end
-  into state
-  from job j where j.id = _job_state.job_id;
-  return coalesce(state, 'gone');
-end
-$$;
-
-comment on function _job_state is 'Private: returns running, waiting, suspended, scheduled, ready or gone for a job.';
-
--- _json_bytes: returns the approximate size of a stored JSON value, before compression.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _json_bytes(value jsonb)
-returns integer
-language sql
-stable
-return case when pg_column_compression(value) is null then pg_column_size(value)
-  else octet_length(value::text) end;
-
-comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
-
--- _lane_id: returns the id of the lane for a queue and a priority.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _lane_id(queue_id bigint, priority integer default 0)
-returns bigint
-language sql
-immutable
-return (queue_id << 16) + (priority::bigint + 32768);
-
-comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
-
--- _last_lane: returns the highest possible lane id of a queue.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _last_lane(queue_id bigint)
-returns bigint
-language sql
-immutable
-return (queue_id << 16) + 65535;
-
-comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
-
--- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  No name contains %, ! or ~.
-create or replace function _like_pattern(pattern text)
-returns text
-language sql
-immutable
-return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
-
-comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
-
--- _lock_queue_table: serializes transactions that create, alter or drop queues.
---
--- Locks:  table queue until the transaction ends. Readers are not blocked.
--- Raises: 25001 if linking is true and the transaction is not READ COMMITTED.
--- Notes:  Callers take this lock first, so they hold no other lock while they wait. `linking` means
---         that the change can add or remove a dead-letter route. An old snapshot could miss a
---         concurrently added route, and so allow a cycle or a route to a dropped queue.
-create or replace function _lock_queue_table(linking boolean default false)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if linking then
-    perform _require_read_committed('dropping a queue or setting dead_letter_queue');
-  end if;
-  lock table queue in share row exclusive mode;
-end
-$$;
-
-comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
-
--- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _lost_or_gone(job_id bigint)
-returns text
-language plpgsql
-stable
-set search_path from current
-set enable_seqscan = off
-set jit = off
-as $$
-begin
-  if exists (select from job j where j.id = _lost_or_gone.job_id) then
-    return 'lost';
-  end if;
-  return 'gone';
-end
-$$;
-
-comment on function _lost_or_gone is 'Private: returns the outcome for a stale lease: lost if the job is live, else gone.';
-
--- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The arguments are columns of job. _evaluate_deps sets children once the job may run.
-create or replace function _needs_evaluation(linked boolean, children bigint)
-returns boolean
-language sql
-immutable
-return (linked and children is null) is true;
-
-comment on function _needs_evaluation is 'Private: returns whether a job has links that no claim has evaluated yet.';
-
--- _now: returns the time used for all leases, run times and watermarks.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  now() is fixed at the start of a transaction and would shorten a lease by the
---         transaction's age. Tests replace this function to control time.
-create or replace function _now()
-returns timestamptz
-language sql
-volatile
-return clock_timestamp();
-
-comment on function _now is 'Private: returns the time used for all leases, run times and watermarks.';
-
--- _priority_of: returns the priority of a lane.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _priority_of(lane_id bigint)
-returns integer
-language sql
-immutable
-return ((lane_id & 65535) - 32768)::integer;
-
-comment on function _priority_of is 'Private: returns the priority of a lane.';
-
--- _require_read_committed: rejects any isolation level other than READ COMMITTED. `what` names the
--- operation in the error message.
---
--- Locks:  none.
--- Raises: 25001.
-create or replace function _require_read_committed(what text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if current_setting('transaction_isolation') <> 'read committed' then
-    raise exception '% requires a READ COMMITTED transaction', what
-      using errcode = '25001',
-        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
-  end if;
-end
-$$;
-
-comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
-
--- _setting_name: returns the name of a session setting that belongs to this installation.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  One session can use several installations in a database, and they must not share a
---         setting. The planner reduces a call with a literal to a constant.
-create or replace function _setting_name(name text)
-returns text
-language sql
-stable
-return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
-
-comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
 
 -- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
 --
@@ -1936,54 +2095,6 @@ $$;
 
 comment on function _start_epoch is 'Private: raises the epoch, skips a million job ids, and returns the new epoch.';
 
--- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _turn_holds_slot()
-returns integer
-language sql
-immutable
-return 1;
-
-comment on function _turn_holds_slot is 'Private: returns job.turn for a job that holds a slot of its group.';
-
--- _turn_parked_dependency: returns job.turn for a job that is parked until another job ends.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _turn_parked_dependency()
-returns integer
-language sql
-immutable
-return 4;
-
-comment on function _turn_parked_dependency is 'Private: returns job.turn for a job that is parked until another job ends.';
-
--- _turn_queued: returns job.turn for a job that is at its original position, or is suspended.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _turn_queued()
-returns integer
-language sql
-immutable
-return 0;
-
-comment on function _turn_queued is 'Private: returns job.turn for a job that is at its original position, or is suspended.';
-
--- _turn_unparked: returns job.turn for a job that is back in its lane with a new run_at.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _turn_unparked()
-returns integer
-language sql
-immutable
-return 2;
-
-comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
-
 -- _wal_timeline: returns the server's WAL timeline, counted from 0.
 --
 -- Locks:  none.
@@ -2007,100 +2118,6 @@ end
 $$;
 
 comment on function _wal_timeline is 'Private: returns the server''s WAL timeline, counted from 0.';
-
--- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
--- a row written in a subtransaction.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _written_by_this_xact(xmin xid)
-returns boolean
-language sql
-stable
-return xmin = pg_current_xact_id()::xid;
-
-comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
-
--- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _cleanup_item(
-  job_id bigint,
-  lane_id bigint,
-  dedup_key text,
-  group_key text,
-  awaited boolean
-)
-returns loose_end
-language sql
-immutable
-return case when dedup_key is not null or awaited
-  then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
-
-comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
-
--- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
---
--- Locks:  none.
--- Raises: nothing; the duration has passed _check_duration.
-create or replace function _fixed_interval_or_inf(duration interval)
-returns interval
-language sql
-immutable
-return case when isfinite(duration) then _fixed_interval(duration) else duration end;
-
-comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
-
--- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_parked(turn smallint)
-returns boolean
-language sql
-immutable
-return turn >= _turn_parked_group();
-
-comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
-
--- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
--- values that the options override.
---
--- Locks:  none.
--- Raises: as _check_options, _check_job_option and _duration_option; JQ007 result too large.
--- Notes:  Every function that accepts job options calls this one, unless they are empty.
-create or replace function _apply_job_options(target queue, options jsonb)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  perform _check_options(
-    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end);
-  target.keep_done := nullif(
-    coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
-  if options ? 'max_run_time' then
-    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
-  end if;
-  if options - 'keep_done' <> '{}' then
-    perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
-    if options -> 'child_results' <> 'null' then
-      perform from jsonb_array_elements(options -> 'child_results') c
-      where octet_length((c -> 'result')::text) > target.max_payload;
-      if found then
-        raise exception 'a result in child_results is too large'
-          using errcode = 'JQ007',
-            hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
-      end if;
-    end if;
-  end if;
-  return target;
-end
-$$;
-
-comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
 
 -- _interface: returns one row for each public function and view, and one for _now.
 --
@@ -2233,32 +2250,86 @@ $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
 
--- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
+-- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
 -- Locks:  none.
--- Raises: 22023.
-create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
+-- Raises: 42501.
+-- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
+--         already checked the caller, which may be an application's own SECURITY DEFINER function.
+--         current_user is the owner here.
+create or replace function _check_caller(called regproc)
 returns void
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
-  shift constant interval := _duration_option(options, 'dedup_offset');
+  caller name;
 begin
-  if options -> 'dedup_aligned' = 'true' then
-    if dedup_mode = 'debounce' or (_fixed_interval(dedup_for) > coalesce(shift, '0')) is not true
-    then
-      raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
-        using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
-    end if;
-  elsif shift is not null then
-    raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
+          'migrate as the owner of the schema.';
   end if;
 end
 $$;
 
-comment on function _check_alignment is 'Private: rejects the options dedup_aligned and dedup_offset where they cannot apply.';
+comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
+
+-- _role_capabilities: returns the rows of access_grant whose role still exists.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
+create or replace function _role_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+as $$
+  select r.oid, a.capability
+  from access_grant a
+  join pg_roles r on r.oid = to_regrole(a.role)
+  join pg_proc p on p.oid = to_regproc('schema_version')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
+$$;
+
+comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
+
+-- _capabilities: returns the functions and views that each capability may use.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The router of package 0.2 calls this function on each shard.
+create or replace function _capabilities()
+returns table (name text, kind text, capability text)
+language sql
+immutable
+set search_path from current
+as $$
+  select i.name, i.kind, c.capability
+  from _interface() i
+  cross join lateral unnest(i.capabilities) c (capability)
+$$;
+
+comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
 
 -- _check_arrays: rejects parallel arrays whose indexes do not correspond.
 --
@@ -2299,6 +2370,251 @@ $$;
 
 comment on function _check_arrays is 'Private: rejects parallel arrays whose indexes do not correspond.';
 
+-- _check_choice: rejects a value that is not one of the choices. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_choice(what text, value text, choices text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value <> all (choices) then
+    raise exception 'unknown %', what
+      using errcode = '22023',
+        detail = format('%s = "%s"', what, left(value, 200)),
+        hint = format('Valid values are: %s.', array_to_string(choices, ', '));
+  end if;
+end
+$$;
+
+comment on function _check_choice is 'Private: rejects a value that is not one of the choices. Null is accepted.';
+
+-- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
+-- infinity if forever is true.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  A double represents every whole millisecond of this range exactly.
+--         The range is tested twice because interval comparison uses 360-day years and
+--         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
+create or replace function _check_duration(
+  what text,
+  duration interval,
+  forever boolean default false
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if duration is null
+    or _is_valid_duration(duration)
+    or (forever and not isfinite(duration) and duration > '0')
+  then
+    return;
+  end if;
+  raise exception '% is out of range', what
+    using errcode = '22023',
+      detail = format('%s = %s', what, duration),
+      hint = 'Durations are 0 to 9007199254740 ms.';
+end
+$$;
+
+comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
+
+-- _check_lease: rejects an invalid lease duration. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_lease(what text, duration interval)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  perform _check_duration(what, duration);
+  if date_part('epoch', duration) < 0.001 then
+    raise exception '% must be at least 1 ms', what
+      using errcode = '22023', detail = format('%s = %s', what, duration);
+  end if;
+end
+$$;
+
+comment on function _check_lease is 'Private: rejects an invalid lease duration. Null is accepted.';
+
+-- _check_options: rejects unknown keys in an options object.
+--
+-- Locks:  none.
+-- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
+-- Notes:  `options` lets a function gain arguments without changing its signature. The caller
+--         first removes the keys that it knows.
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = 'Check its spelling and the version of the schema.';
+  end if;
+end
+$$;
+
+comment on function _check_options is 'Private: rejects unknown keys in an options object.';
+
+-- _duration_option: returns the duration under a key of options, or null if there is none.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  A JSON number is rejected, because languages disagree about its unit.
+create or replace function _duration_option(options jsonb, key text, forever boolean default false)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  duration interval;
+begin
+  if jsonb_typeof(options -> key) not in ('string', 'null') then
+    raise exception '% must be a string such as "1 hour", got %', key, left(options ->> key, 50)
+      using errcode = '22023';
+  end if;
+  begin
+    duration := (options ->> key)::interval;
+  exception when data_exception then
+    raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
+      using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
+  end;
+  perform _check_duration(key, duration, forever);
+  return _fixed_interval_or_inf(duration);
+end
+$$;
+
+comment on function _duration_option is 'Private: returns the duration under a key of options, or null if there is none.';
+
+-- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _fits(value jsonb, max_bytes integer)
+returns boolean
+language sql
+immutable
+return octet_length(value::text) <= max_bytes;
+
+comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
+
+-- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(value) = 'number'
+  then value::numeric between low and high and (not whole or value::numeric = trunc(value::numeric))
+  else false end;
+
+comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
+
+-- _is_valid_duration: returns whether a duration is in range; see _check_duration.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_duration(duration interval)
+returns boolean
+language sql
+immutable
+return duration between '0' and '9007199254740 ms'
+  and date_part('epoch', duration) between 0 and 9007199254.74;
+
+comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
+
+-- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
+-- values that the options override.
+--
+-- Locks:  none.
+-- Raises: as _check_options, _check_job_option and _duration_option; JQ007 result too large.
+-- Notes:  Every function that accepts job options calls this one, unless they are empty.
+create or replace function _apply_job_options(target queue, options jsonb)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end);
+  target.keep_done := nullif(
+    coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  if options - 'keep_done' <> '{}' then
+    perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+    if options -> 'child_results' <> 'null' then
+      perform from jsonb_array_elements(options -> 'child_results') c
+      where octet_length((c -> 'result')::text) > target.max_payload;
+      if found then
+        raise exception 'a result in child_results is too large'
+          using errcode = 'JQ007',
+            hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
+      end if;
+    end if;
+  end if;
+  return target;
+end
+$$;
+
+comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
+
+-- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  shift constant interval := _duration_option(options, 'dedup_offset');
+begin
+  if options -> 'dedup_aligned' = 'true' then
+    if dedup_mode = 'debounce' or (_fixed_interval(dedup_for) > coalesce(shift, '0')) is not true
+    then
+      raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
+        using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
+    end if;
+  elsif shift is not null then
+    raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_alignment is 'Private: rejects the options dedup_aligned and dedup_offset where they cannot apply.';
+
 -- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
 -- Locks:  none.
@@ -2330,86 +2646,6 @@ end
 $$;
 
 comment on function _check_batch_keys is 'Private: validates the dedup options and group keys of a batch.';
-
--- _check_bound: validates the number of rows that a count may read.
---
--- Locks:  none.
--- Raises: 22023 if bound is null or less than 1.
-create or replace function _check_bound(bound integer)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if bound is null or bound < 1 then
-    raise exception 'bound must be at least 1'
-      using errcode = '22023', detail = format('bound = %s', bound);
-  end if;
-end
-$$;
-
-comment on function _check_bound is 'Private: validates the number of rows that a count may read.';
-
--- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
---
--- Locks:  none.
--- Raises: 42501.
--- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
---         already checked the caller, which may be an application's own SECURITY DEFINER function.
---         current_user is the owner here.
-create or replace function _check_caller(called regproc)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  caller name;
-begin
-  if not has_function_privilege('public', called, 'execute') then
-    return;
-  end if;
-  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
-  if not pg_has_role(caller, current_user, 'usage') and not exists (
-    select
-    from _role_capabilities() r
-    join _capabilities() c on c.capability = r.capability
-    join pg_proc p on p.proname = c.name
-    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
-  then
-    raise exception 'permission denied for function %', called
-      using errcode = '42501',
-        detail = format('role "%s" does not have the required capability', caller),
-        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
-          'migrate as the owner of the schema.';
-  end if;
-end
-$$;
-
-comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
-
--- _check_choice: rejects a value that is not one of the choices. Null is accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_choice(what text, value text, choices text[])
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if value <> all (choices) then
-    raise exception 'unknown %', what
-      using errcode = '22023',
-        detail = format('%s = "%s"', what, left(value, 200)),
-        hint = format('Valid values are: %s.', array_to_string(choices, ', '));
-  end if;
-end
-$$;
-
-comment on function _check_choice is 'Private: rejects a value that is not one of the choices. Null is accepted.';
 
 -- _check_dead_letter: rejects a dead letter that its original queue cannot accept.
 --
@@ -2508,64 +2744,6 @@ $$;
 
 comment on function _check_dedup is 'Private: rejects invalid or conflicting dedup options.';
 
--- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
--- infinity if forever is true.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  A double represents every whole millisecond of this range exactly.
---         The range is tested twice because interval comparison uses 360-day years and
---         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
-create or replace function _check_duration(
-  what text,
-  duration interval,
-  forever boolean default false
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if duration is null
-    or _is_valid_duration(duration)
-    or (forever and not isfinite(duration) and duration > '0')
-  then
-    return;
-  end if;
-  raise exception '% is out of range', what
-    using errcode = '22023',
-      detail = format('%s = %s', what, duration),
-      hint = 'Durations are 0 to 9007199254740 ms.';
-end
-$$;
-
-comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
-
--- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
-create or replace function _check_filter(queue text, state text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if queue is not null and not exists (
-    select from queue q where q.name = _check_filter.queue collate "C")
-  then
-    perform _find_queue(queue);
-  end if;
-  perform _check_choice('state', state,
-    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
-end
-$$;
-
-comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
-
 -- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
 -- Locks:  none.
@@ -2655,70 +2833,6 @@ $$;
 
 comment on function _check_job is 'Private: validates the payload, headers, priority and run time of a job.';
 
--- _check_job_filter: validates a filter of find_jobs.
---
--- Locks:  none.
--- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
--- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
-create or replace function _check_job_filter(filter jsonb)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  types constant jsonb := '{
-    "queue": ["string"],
-    "state": ["string", "array"],
-    "payload_has": ["object", "array", "string", "number", "boolean"],
-    "headers_has": ["object"],
-    "error_has": ["string"],
-    "external_id": ["string"],
-    "task": ["string"],
-    "group_key": ["string"],
-    "worker": ["string"],
-    "older_than": ["string"],
-    "newer_than": ["string"]
-  }'::jsonb;
-  key text;
-  value jsonb;
-  age interval;
-begin
-  if jsonb_typeof(filter) is distinct from 'object' then
-    raise exception 'filter must be a JSON object' using errcode = '22023';
-  end if;
-  for key, value in select * from jsonb_each(filter) loop
-    if not types ? key then
-      raise exception 'unknown filter key'
-        using errcode = 'JQ005',
-          detail = format('key "%s"', left(key, 200)),
-          hint = format('Valid keys are: %s.',
-            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
-    elsif not types -> key ? jsonb_typeof(value) then
-      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
-        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
-      raise exception 'filter key % must not be empty', key using errcode = '22023';
-    elsif key = 'queue' then
-      perform _check_filter(filter ->> key, null);
-    elsif key = 'state' then
-      perform _check_filter(null, coalesce(s, 'null'))
-      from jsonb_array_elements_text('[]' || value) s;
-    elsif key in ('older_than', 'newer_than') then
-      begin
-        age := (filter ->> key)::interval;
-      exception when data_exception then
-        raise exception 'filter key % must be an interval', key
-          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
-      end;
-      perform _check_duration(key, age);
-    end if;
-  end loop;
-end
-$$;
-
-comment on function _check_job_filter is 'Private: validates a filter of find_jobs.';
-
 -- _check_job_option: validates the value of a job option that is not a duration.
 --
 -- Locks:  none.
@@ -2807,75 +2921,6 @@ $$;
 
 comment on function _check_jobs is 'Private: raises the error of _check_job for the first invalid item of a batch.';
 
--- _check_lease: rejects an invalid lease duration. Null is accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_lease(what text, duration interval)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  perform _check_duration(what, duration);
-  if date_part('epoch', duration) < 0.001 then
-    raise exception '% must be at least 1 ms', what
-      using errcode = '22023', detail = format('%s = %s', what, duration);
-  end if;
-end
-$$;
-
-comment on function _check_lease is 'Private: rejects an invalid lease duration. Null is accepted.';
-
--- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_limits(
-  policy text,
-  max_running integer,
-  rate_limit integer,
-  rate_interval interval,
-  group_limit integer,
-  dead_group text
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  name text;
-  value integer;
-begin
-  select l.name, l.value into name, value
-  from (
-    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
-  ) l (name, value)
-  where l.value not between 1 and 10000;
-  if found then
-    raise exception '% is out of range', name
-      using errcode = '22023',
-        detail = format('%s = %s', name, value),
-        hint =
-          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
-          'queue, use pause_queue.';
-  end if;
-  perform _check_duration('rate_interval', rate_interval);
-  if rate_interval < interval '1 ms' then
-    raise exception 'rate_interval is out of range'
-      using errcode = '22023',
-        detail = format('rate_interval = %s', rate_interval),
-        hint = 'The minimum is 1 ms.';
-  end if;
-  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
-  perform _check_choice('dead_group', dead_group, '{skip,block}');
-end
-$$;
-
-comment on function _check_limits is 'Private: validates the policy, limits and group settings of a queue. Null is accepted.';
-
 -- _check_links: validates depends_on and on_dead. Null is accepted.
 --
 -- Locks:  none.
@@ -2946,95 +2991,6 @@ $$;
 
 comment on function _check_node is 'Private: validates the structure of one node of a job tree.';
 
--- _check_options: rejects unknown keys in an options object.
---
--- Locks:  none.
--- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
--- Notes:  `options` lets a function gain arguments without changing its signature. The caller
---         first removes the keys that it knows.
-create or replace function _check_options(options jsonb)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  key text;
-begin
-  if options is null or options = '{}' then
-    return;
-  end if;
-  if jsonb_typeof(options) <> 'object' then
-    raise exception 'options must be a JSON object' using errcode = '22023';
-  end if;
-  select k into key from jsonb_object_keys(options) k limit 1;
-  if found then
-    raise exception 'unknown option'
-      using errcode = 'JQ005',
-        detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
-  end if;
-end
-$$;
-
-comment on function _check_options is 'Private: rejects unknown keys in an options object.';
-
--- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_queue_list(
-  queues text[],
-  limits integer[] default null,
-  by_group boolean[] default null
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if num_nulls(variadic queues) is distinct from 0 then
-    raise exception 'queues must not be null or contain nulls' using errcode = '22023';
-  end if;
-  perform _check_arrays('{queues,limits,by_group}',
-    array[_array_bounds(queues), _array_bounds(limits), _array_bounds(by_group)]);
-end
-$$;
-
-comment on function _check_queue_list is 'Private: validates a list of queue names and patterns, and the arrays that parallel it.';
-
--- _check_queue_name: rejects an invalid or reserved queue name.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_queue_name(queue text)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if queue is null then
-    raise exception 'queue must not be null' using errcode = '22023';
-  end if;
-  if queue collate "C" !~ '^[A-Za-z0-9_.:/-]{1,100}$' then
-    raise exception 'queue name is not valid'
-      using errcode = '22023',
-        detail = format('queue "%s"', left(queue, 200)),
-        hint = 'A name has 1 to 100 bytes: ASCII letters, digits and _ - . : /';
-  end if;
-  if starts_with(queue collate "C", 'pgq.') then
-    raise exception 'queue name is reserved'
-      using errcode = '22023',
-        detail = format('queue "%s"', queue),
-        hint = 'Choose a name that does not start with "pgq.".';
-  end if;
-end
-$$;
-
-comment on function _check_queue_name is 'Private: rejects an invalid or reserved queue name.';
-
 -- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
 -- accepted.
 --
@@ -3087,106 +3043,17 @@ $$;
 
 comment on function _check_run_options is 'Private: validates the lease, expiry and retry options of a job or queue. Null is accepted.';
 
--- _check_settle_arrays: validates the arrays of a batch to settle.
---
--- Locks:  none.
--- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
--- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
-create or replace function _check_settle_arrays(
-  job_ids bigint[],
-  tokens bigint[],
-  others text[],
-  names text[]
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if job_ids is null or tokens is null then
-    raise exception 'job_ids and tokens must not be null' using errcode = '22023';
-  end if;
-  perform _check_arrays(
-    array['job_ids', 'tokens'] || names,
-    array[_array_bounds(job_ids), _array_bounds(tokens)] || others);
-  if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
-    raise exception 'job_ids and tokens must not contain nulls' using errcode = '22023';
-  end if;
-end
-$$;
-
-comment on function _check_settle_arrays is 'Private: validates the arrays of a batch to settle.';
-
--- _duration_option: returns the duration under a key of options, or null if there is none.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  A JSON number is rejected, because languages disagree about its unit.
-create or replace function _duration_option(options jsonb, key text, forever boolean default false)
-returns interval
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  duration interval;
-begin
-  if jsonb_typeof(options -> key) not in ('string', 'null') then
-    raise exception '% must be a string such as "1 hour", got %', key, left(options ->> key, 50)
-      using errcode = '22023';
-  end if;
-  begin
-    duration := (options ->> key)::interval;
-  exception when data_exception then
-    raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
-      using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
-  end;
-  perform _check_duration(key, duration, forever);
-  return _fixed_interval_or_inf(duration);
-end
-$$;
-
-comment on function _duration_option is 'Private: returns the duration under a key of options, or null if there is none.';
-
--- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
+-- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _fits(value jsonb, max_bytes integer)
+create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
 returns boolean
 language sql
 immutable
-return octet_length(value::text) <= max_bytes;
+return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
 
-comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
-
--- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
-returns boolean
-language sql
-immutable
-return case when jsonb_typeof(value) = 'number'
-  then value::numeric between low and high and (not whole or value::numeric = trunc(value::numeric))
-  else false end;
-
-comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
-
--- _is_valid_duration: returns whether a duration is in range; see _check_duration.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_valid_duration(duration interval)
-returns boolean
-language sql
-immutable
-return duration between '0' and '9007199254740 ms'
-  and date_part('epoch', duration) between 0 and 9007199254.74;
-
-comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
+comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
 
 -- _is_valid_priority: returns whether a priority is in range.
 --
@@ -3238,85 +3105,6 @@ return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
--- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _policy_frees_key_on_claim(policy text)
-returns boolean
-language sql
-immutable
-return policy in ('short', 'stately');
-
-comment on function _policy_frees_key_on_claim is 'Private: returns whether a queue policy frees a key when its job is claimed.';
-
--- _policy_serializes: returns whether a queue policy runs one job per key at a time.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _policy_serializes(policy text)
-returns boolean
-language sql
-immutable
-return policy in ('singleton', 'stately', 'exclusive');
-
-comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
-
--- _role_capabilities: returns the rows of access_grant whose role still exists.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  After a restore only the name is known, and another role may have taken it. If the
---         privileges were restored too, the role must hold one: schema_version is part of every
---         capability.
-create or replace function _role_capabilities()
-returns table (grantee oid, capability text)
-language sql
-stable
-set search_path from current
-as $$
-  select r.oid, a.capability
-  from access_grant a
-  join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
-  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
-    else has_function_privilege(r.oid, p.oid, 'execute')
-      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
-    end
-$$;
-
-comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
-
--- _capabilities: returns the functions and views that each capability may use.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The router of package 0.2 calls this function on each shard.
-create or replace function _capabilities()
-returns table (name text, kind text, capability text)
-language sql
-immutable
-set search_path from current
-as $$
-  select i.name, i.kind, c.capability
-  from _interface() i
-  cross join lateral unnest(i.capabilities) c (capability)
-$$;
-
-comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
-
--- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
-returns boolean
-language sql
-immutable
-return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
-
-comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
-
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
 -- Locks:  none.
@@ -3341,6 +3129,139 @@ return coalesce(_fits(payload, max_payload), false)
   and (run_at is null or _is_valid_run_at(run_at, clock));
 
 comment on function _is_valid_job is 'Private: returns whether _check_job would accept these arguments.';
+
+-- _check_bound: validates the number of rows that a count may read.
+--
+-- Locks:  none.
+-- Raises: 22023 if bound is null or less than 1.
+create or replace function _check_bound(bound integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if bound is null or bound < 1 then
+    raise exception 'bound must be at least 1'
+      using errcode = '22023', detail = format('bound = %s', bound);
+  end if;
+end
+$$;
+
+comment on function _check_bound is 'Private: validates the number of rows that a count may read.';
+
+-- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 unknown state.
+-- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
+create or replace function _check_filter(queue text, state text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if queue is not null and not exists (
+    select from queue q where q.name = _check_filter.queue collate "C")
+  then
+    perform _find_queue(queue);
+  end if;
+  perform _check_choice('state', state,
+    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
+end
+$$;
+
+comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
+
+-- _check_job_filter: validates a filter of find_jobs.
+--
+-- Locks:  none.
+-- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
+-- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "external_id": ["string"],
+    "task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_filter(null, coalesce(s, 'null'))
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _check_job_filter is 'Private: validates a filter of find_jobs.';
+
+-- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_queue_list(
+  queues text[],
+  limits integer[] default null,
+  by_group boolean[] default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nulls(variadic queues) is distinct from 0 then
+    raise exception 'queues must not be null or contain nulls' using errcode = '22023';
+  end if;
+  perform _check_arrays('{queues,limits,by_group}',
+    array[_array_bounds(queues), _array_bounds(limits), _array_bounds(by_group)]);
+end
+$$;
+
+comment on function _check_queue_list is 'Private: validates a list of queue names and patterns, and the arrays that parallel it.';
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
@@ -9257,6 +9178,37 @@ $$;
 
 comment on function _backoff is 'Private: returns the retry delay after a failed attempt.';
 
+-- _check_settle_arrays: validates the arrays of a batch to settle.
+--
+-- Locks:  none.
+-- Raises: as _check_arrays; 22023 if job_ids or tokens is null or contains a null.
+-- Notes:  others holds the _array_bounds of the optional arrays, and names their argument names.
+create or replace function _check_settle_arrays(
+  job_ids bigint[],
+  tokens bigint[],
+  others text[],
+  names text[]
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if job_ids is null or tokens is null then
+    raise exception 'job_ids and tokens must not be null' using errcode = '22023';
+  end if;
+  perform _check_arrays(
+    array['job_ids', 'tokens'] || names,
+    array[_array_bounds(job_ids), _array_bounds(tokens)] || others);
+  if array_position(job_ids, null) > 0 or array_position(tokens, null) > 0 then
+    raise exception 'job_ids and tokens must not contain nulls' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_settle_arrays is 'Private: validates the arrays of a batch to settle.';
+
 -- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
 -- Locks:  only the rows with a valid lease, so a stale item never waits.
@@ -12432,6 +12384,54 @@ end
 $$;
 
 comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
+
+-- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_limits(
+  policy text,
+  max_running integer,
+  rate_limit integer,
+  rate_interval interval,
+  group_limit integer,
+  dead_group text
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  name text;
+  value integer;
+begin
+  select l.name, l.value into name, value
+  from (
+    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
+  ) l (name, value)
+  where l.value not between 1 and 10000;
+  if found then
+    raise exception '% is out of range', name
+      using errcode = '22023',
+        detail = format('%s = %s', name, value),
+        hint =
+          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
+          'queue, use pause_queue.';
+  end if;
+  perform _check_duration('rate_interval', rate_interval);
+  if rate_interval < interval '1 ms' then
+    raise exception 'rate_interval is out of range'
+      using errcode = '22023',
+        detail = format('rate_interval = %s', rate_interval),
+        hint = 'The minimum is 1 ms.';
+  end if;
+  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
+  perform _check_choice('dead_group', dead_group, '{skip,block}');
+end
+$$;
+
+comment on function _check_limits is 'Private: validates the policy, limits and group settings of a queue. Null is accepted.';
 
 -- _check_queue_options: validates `options` of create_queue and alter_queue.
 --
