@@ -378,7 +378,8 @@ comment on column job.resume_at is
   'The run_at before the job was parked or suspended. In a group, its sort position once run_at '
   'has changed.';
 comment on column job.redrives is
-  'Number of redrives. Null if there were none, unless the job has its own max_run_time.';
+  'Number of redrives; null means none. A value that is not null also makes claims look for the '
+  'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
 comment on column job.dedup_key is 'Dedup key (see table dedup), or null.';
 comment on column job.group_key is 'Group of the job, or null.';
 comment on column job.linked is 'Whether the job appears in link other than as a child.';
@@ -3658,14 +3659,17 @@ comment on function _register_job_lanes is 'Private: calls _register_producer fo
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
 -- Raises: nothing.
--- Notes:  Requires READ COMMITTED. Priority 0 stays, and so do up to 8 other drained lanes, so a
---         queue with a few priorities never adds a lane twice. Nothing is removed while a snapshot
---         is 10,000 transactions old, because claims would still read every deleted row.
+-- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays. The function removes
+--         nothing unless more than 8 other lanes are drained, so a queue with a few priorities
+--         never adds a lane twice. It also removes nothing while a snapshot is 10,000 transactions
+--         old, because claims would still read every deleted row.
 --         1. Lock the rows. A producer that registers later adds its own row (_kept_lane).
 --         2. Keep the lanes that have an open producer.
 --         3. In a new snapshot, keep those with jobs, which a producer may just have committed.
---         The flags pass to priority 0, because a job that needs them may have changed lanes before
---         it was linked.
+--         The lane of priority 0 receives the flags `ordered` and `linked` of the locked rows. A
+--         producer can read a job's lane, the job can then move to another priority, and the
+--         producer then links the job and flags its former lane. Removing that lane must not
+--         remove the queue's only flag, because claims would then ignore the link.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
 language plpgsql
@@ -3826,8 +3830,10 @@ comment on function _no_open_producer is 'Private: returns true only if no other
 --
 -- Locks:  as _register_producer.
 -- Raises: nothing.
--- Notes:  Needs no function call while a transaction of any age uses one lane. The setting is null
---         until the session has called _register_producer, which also checks for a failover.
+-- Notes:  Skips the call of _register_producer in two cases: the transaction has registered for
+--         this lane only, or it has registered for none and can lock the current time bucket here.
+--         The setting `lanes` is null until the session has called _register_producer, so a
+--         session's first enqueue always makes that call, which also checks for a failover.
 --         The argument is evaluated four times, so it should be a column or a variable.
 --         Like _watermark, it relies on the search_path of the calling function.
 create or replace function _producer_clock(lane_id bigint)
@@ -5977,9 +5983,10 @@ comment on function _jobs_with_external_id is 'Private: returns the jobs of all 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  One job in 101 marks its row, so a busy key is soon marked and few other keys are. A
---         producer above READ COMMITTED marks none, because it cannot reuse a row that was released
---         after its snapshot.
+-- Notes:  One job in 101 keeps its dedup row for reuse, and later jobs with that key keep it too. A
+--         frequently used key therefore soon has such a row, and few other keys have one. A
+--         producer above READ COMMITTED keeps no row, because it cannot reuse a row that was
+--         released after its snapshot.
 create or replace function _keep_key_until(job_id bigint, sweep_at timestamptz)
 returns timestamptz
 language sql
@@ -18614,13 +18621,15 @@ $$;
 
 comment on function _try_sweep_lock is 'Private: returns whether a claim may sweep a queue in the given second of Unix time.';
 
--- _was_claimed_since: returns whether a queue shows signs of a consumer, which need not report.
+-- _was_claimed_since: returns whether a queue has had a consumer since the given time, even one
+-- that does not call report_worker.
 --
 -- Locks:  as _no_idle_consumer.
 -- Raises: nothing.
--- Notes:  The signs are an idle lock, a watermark that claims have advanced, a recent
---         watermark whose job has ended since, and a valid lease.
---         Claims that a rate limit rejects leave no sign, so there any watermark counts.
+-- Notes:  The evidence of a consumer is an idle lock, a watermark that claims have advanced, a
+--         recent watermark whose job has ended since, or a valid lease.
+--         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
+--         any recent watermark therefore counts as evidence.
 create or replace function _was_claimed_since(target queue, since timestamptz)
 returns boolean
 language plpgsql
@@ -18663,7 +18672,7 @@ begin
 end
 $$;
 
-comment on function _was_claimed_since is 'Private: returns whether a queue shows signs of a consumer, which need not report.';
+comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
 
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
@@ -19799,14 +19808,16 @@ comment on function _lock_limit_usage is 'Private: returns the leases and recent
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Raises: nothing.
--- Notes:  Ids would not do, because a replaced job keeps its id but can change its group.
---         Jobs that have run before come first, since others may wait for them; the rest follow in
---         group order. These jobs use up a slot without being returned:
+-- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
+--         group.
+--         Jobs that have run before come first, because other jobs may wait for them. The rest
+--         follow in group order. The following jobs occupy a slot but are not returned:
 --         * a slot holder that is not due, or a job unparked after `clock`;
 --         * a job parked for a slot, or one whose dependencies are not evaluated;
 --         * an expired job, if its death will block the group.
---         shares, if not null, limits the jobs per group. `run` requests a batch of that size from
---         a group with a free slot, with null for each job that cannot run yet.
+--         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
+--         null, a group with a free slot returns a batch of that size, in which null stands for a
+--         job that cannot run yet.
 create or replace function _next_in_groups(
   target queue,
   groups text[],

@@ -6,13 +6,13 @@ A revision of the application pins a release:
     import pgq_sql.alembic
 
     def upgrade() -> None:
-        pgq_sql.alembic.upgrade(op, to="0001")
+        pgq_sql.alembic.upgrade(op, to="0002")
 
     def downgrade() -> None:
-        pgq_sql.alembic.downgrade(op)
+        pgq_sql.alembic.downgrade(op, from_="0002")
 
-A later revision continues with `upgrade(op, to="0002", from_="0001")` and
-`downgrade(op, to="0001", from_="0002")`. The application keeps its one line of revisions and its
+A later revision continues with `upgrade(op, to="0003", from_="0002")` and
+`downgrade(op, to="0002", from_="0003")`. The application keeps its one line of revisions and its
 one head. Works online with psycopg, psycopg2 and asyncpg, and offline with `--sql`.
 
 If the queue's schema is on the search_path, `env.py` calls `configure` from this module.

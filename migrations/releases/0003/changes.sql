@@ -176,6 +176,8 @@ begin
 end
 $$;
 
+comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
+
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -187,3 +189,7 @@ begin
   return '0003';
 end
 $$;
+
+comment on column job.redrives is
+  'Number of redrives; null means none. A value that is not null also makes claims look for the '
+  'job''s own max_run_time in run_limit, so a job that has one starts with 0.';

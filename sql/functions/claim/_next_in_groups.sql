@@ -2,14 +2,16 @@
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
 -- Raises: nothing.
--- Notes:  Ids would not do, because a replaced job keeps its id but can change its group.
---         Jobs that have run before come first, since others may wait for them; the rest follow in
---         group order. These jobs use up a slot without being returned:
+-- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
+--         group.
+--         Jobs that have run before come first, because other jobs may wait for them. The rest
+--         follow in group order. The following jobs occupy a slot but are not returned:
 --         * a slot holder that is not due, or a job unparked after `clock`;
 --         * a job parked for a slot, or one whose dependencies are not evaluated;
 --         * an expired job, if its death will block the group.
---         shares, if not null, limits the jobs per group. `run` requests a batch of that size from
---         a group with a free slot, with null for each job that cannot run yet.
+--         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
+--         null, a group with a free slot returns a batch of that size, in which null stands for a
+--         job that cannot run yet.
 create or replace function _next_in_groups(
   target queue,
   groups text[],

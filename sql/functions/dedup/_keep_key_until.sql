@@ -3,9 +3,10 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  One job in 101 marks its row, so a busy key is soon marked and few other keys are. A
---         producer above READ COMMITTED marks none, because it cannot reuse a row that was released
---         after its snapshot.
+-- Notes:  One job in 101 keeps its dedup row for reuse, and later jobs with that key keep it too. A
+--         frequently used key therefore soon has such a row, and few other keys have one. A
+--         producer above READ COMMITTED keeps no row, because it cannot reuse a row that was
+--         released after its snapshot.
 create or replace function _keep_key_until(job_id bigint, sweep_at timestamptz)
 returns timestamptz
 language sql

@@ -2,8 +2,10 @@
 --
 -- Locks:  as _register_producer.
 -- Raises: nothing.
--- Notes:  Needs no function call while a transaction of any age uses one lane. The setting is null
---         until the session has called _register_producer, which also checks for a failover.
+-- Notes:  Skips the call of _register_producer in two cases: the transaction has registered for
+--         this lane only, or it has registered for none and can lock the current time bucket here.
+--         The setting `lanes` is null until the session has called _register_producer, so a
+--         session's first enqueue always makes that call, which also checks for a failover.
 --         The argument is evaluated four times, so it should be a column or a variable.
 --         Like _watermark, it relies on the search_path of the calling function.
 create or replace function _producer_clock(lane_id bigint)

@@ -2,14 +2,17 @@
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
 -- Raises: nothing.
--- Notes:  Requires READ COMMITTED. Priority 0 stays, and so do up to 8 other drained lanes, so a
---         queue with a few priorities never adds a lane twice. Nothing is removed while a snapshot
---         is 10,000 transactions old, because claims would still read every deleted row.
+-- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays. The function removes
+--         nothing unless more than 8 other lanes are drained, so a queue with a few priorities
+--         never adds a lane twice. It also removes nothing while a snapshot is 10,000 transactions
+--         old, because claims would still read every deleted row.
 --         1. Lock the rows. A producer that registers later adds its own row (_kept_lane).
 --         2. Keep the lanes that have an open producer.
 --         3. In a new snapshot, keep those with jobs, which a producer may just have committed.
---         The flags pass to priority 0, because a job that needs them may have changed lanes before
---         it was linked.
+--         The lane of priority 0 receives the flags `ordered` and `linked` of the locked rows. A
+--         producer can read a job's lane, the job can then move to another priority, and the
+--         producer then links the job and flags its former lane. Removing that lane must not
+--         remove the queue's only flag, because claims would then ignore the link.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
 language plpgsql

@@ -1,10 +1,12 @@
--- _was_claimed_since: returns whether a queue shows signs of a consumer, which need not report.
+-- _was_claimed_since: returns whether a queue has had a consumer since the given time, even one
+-- that does not call report_worker.
 --
 -- Locks:  as _no_idle_consumer.
 -- Raises: nothing.
--- Notes:  The signs are an idle lock, a watermark that claims have advanced, a recent
---         watermark whose job has ended since, and a valid lease.
---         Claims that a rate limit rejects leave no sign, so there any watermark counts.
+-- Notes:  The evidence of a consumer is an idle lock, a watermark that claims have advanced, a
+--         recent watermark whose job has ended since, or a valid lease.
+--         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
+--         any recent watermark therefore counts as evidence.
 create or replace function _was_claimed_since(target queue, since timestamptz)
 returns boolean
 language plpgsql
