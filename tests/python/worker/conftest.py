@@ -12,6 +12,12 @@ def check_threads(no_thread_left):
     """Applies `no_thread_left` to every test in this folder."""
 
 
+@pytest.fixture(autouse=True)
+def short_pauses(monkeypatch):
+    """Workers reconnect and replace idle children sooner. Timeouts keep their defaults."""
+    set_timings(monkeypatch, first_backoff=0.02, max_backoff=0.25, restart_pause=0.1)
+
+
 @pytest.fixture
 def client(client, conn, request):
     """A direct client whose queue "q" retries immediately and has the module's QUEUE_OPTIONS.

@@ -243,6 +243,19 @@ class TestBatches:
         assert report == Report(claimed=20, acked=10, retried=10)
         assert scalar(conn, EFFECTS) == list(range(10))
 
+    def test_failed_second_transaction_keeps_the_acks(self, client):
+        def handle(batch):
+            with batch.transaction():
+                pass
+            with pytest.raises(LeaseLost), batch.transaction():
+                pass
+            finished.append(len(batch))
+
+        finished = []
+        client.enqueue_many("q", [1, 2])
+        report = Worker(client, {"q": BatchConsumer(handle)}).run(until_idle=True)
+        assert (report, finished) == (Report(claimed=2, acked=2), [2])
+
     def test_one_lost_lease_rolls_all_back(self, client, conn):
         seen = []
 
