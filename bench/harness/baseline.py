@@ -11,7 +11,12 @@ COMMITS = {"0001": "e1616ce", "0002": "b446add"}
 
 def extract_old_package(folder: Path, release: str = "0001") -> Path:
     """Extract the package of a schema release and return its import path."""
-    archive = subprocess.check_output(["git", "archive", COMMITS[release]], cwd=ROOT)
+    return extract_package(folder, COMMITS[release])
+
+
+def extract_package(folder: Path, revision: str) -> Path:
+    """Extract the package of a Git revision and return its import path."""
+    archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     (folder / "migrations").rename(folder / "python/pgq_sql/_migrations")
     return folder / "python"

@@ -32,12 +32,18 @@ def enqueue_many(server: Server, scale: float) -> Round:
 
 
 def drain(server: Server, scale: float) -> Round:
-    """Return each worker's jobs per second, from the first handler call to the last ack."""
+    """Return the jobs per second of our workers and of the peers."""
     jobs = BATCH * max(1, round(50 * scale))
+    rates = jobs_per_second(server, [*WORKERS, *available_peers()], jobs)
+    return {library.name: rate for library, rate in rates.items()}
+
+
+def jobs_per_second(server: Server, libraries: list[Library], jobs: int) -> dict[Library, float]:
+    """Return each worker's jobs per second, from the first handler call to the last ack."""
     result = {}
     with ExitStack() as stack:
         queues = []
-        for library in (*WORKERS, *available_peers()):
+        for library in libraries:
             database = stack.enter_context(server.database(library.schema()))
             with library.start(database, "produce") as producer:
                 for _ in range(jobs // BATCH):
@@ -51,7 +57,7 @@ def drain(server: Server, scale: float) -> Round:
                 start = worker.next_time()
                 worker.next_time()
                 wait_until(conn, f"select not exists (select from {library.unfinished})")
-                result[library.name] = jobs / (time.monotonic() - start)
+                result[library] = jobs / (time.monotonic() - start)
     return result
 
 
