@@ -1,8 +1,4 @@
-"""Describe the public interface of the imported package and of an installed schema.
-
-An interface maps a heading such as `sql function claim` to its lines. Python type annotations and
-help texts are not included.
-"""
+"""Describe the Python names, the exceptions and the command-line options of the package."""
 
 from __future__ import annotations
 
@@ -10,7 +6,7 @@ import dis
 import importlib
 import inspect
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any, Literal, get_args, get_origin
 
 import psycopg
@@ -21,49 +17,17 @@ import pgq_sql
 from build_python_reference import MODULES, public
 from pgq_sql import cli, errors, words
 
-Interface = dict[str, list[str]]
-Entries = Iterator[tuple[str, list[str]]]
-
-FUNCTIONS = """
-    select proname, pg_get_function_arguments(oid), pg_get_function_result(oid)
-    from pg_proc
-    where pronamespace = 'pgq_sql'::regnamespace and proname !~ '^_'
-    order by 1, 2"""
-
-# Public views, and the composite types that public functions return.
-RELATIONS = """
-    select case c.relkind when 'v' then 'view' else 'type' end, c.relname,
-      array_agg(a.attname || ' ' || format_type(a.atttypid, a.atttypmod) order by a.attnum)
-    from pg_class c
-    join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
-    where c.relnamespace = 'pgq_sql'::regnamespace and c.relname !~ '^_'
-      and (c.relkind = 'v' or c.reltype in (select prorettype from pg_proc where proname !~ '^_'))
-    group by 1, 2
-    order by 1, 2"""
+from .text import Entries, Interface
 
 PROTOCOL_METHODS = {
     f"__{name}__" for name in ("aenter", "aexit", "call", "enter", "exit", "getitem", "iter", "len")
 }
 
 
-def describe(conn: psycopg.Connection[Any]) -> Interface:
-    """Return the whole interface. The schema must be named pgq_sql."""
+def describe_package() -> Interface:
+    """Return the interface of the imported package, without type annotations and help texts."""
     commands = describe_command("pgq", typer.main.get_command(cli.app))
-    return describe_sql(conn) | dict([*_sqlstates(), *_python(), *commands])
-
-
-def describe_sql(conn: psycopg.Connection[Any]) -> Interface:
-    """Return the public functions, their result types and the views."""
-    found: Interface = {}
-    with conn.transaction(force_rollback=True):
-        conn.execute("set local search_path = pgq_sql; set local intervalstyle = postgres")
-        for name, arguments, result in conn.execute(FUNCTIONS):
-            # Overloads share a heading, because a new one can make existing calls ambiguous.
-            lines = found.setdefault(f"sql function {name}", [])
-            lines += [*filter(None, arguments.split(", ")), f"returns {result}"]
-        for kind, name, columns in conn.execute(RELATIONS):
-            found[f"sql {kind} {name}"] = columns
-    return found
+    return dict([*_sqlstates(), *_python(), *commands])
 
 
 def _sqlstates() -> Entries:

@@ -1,0 +1,98 @@
+"""The package reads the export files and task jobs that each release wrote."""
+
+import json
+from collections import Counter
+from datetime import timedelta
+from decimal import Decimal
+from functools import partial
+
+import pytest
+
+from interface.sample_tasks import CALLS, echo_tasks
+from interface.samples import run_tasks
+from interface.text import FOLDER
+from pgq_sql import Client
+from pgq_sql.testing import drain
+from support.cli import pgq_json
+
+pytestmark = pytest.mark.parametrize(
+    "folder", sorted(path for path in FOLDER.iterdir() if path.is_dir()), ids=lambda one: one.name
+)
+
+exact = partial(json.loads, parse_float=Decimal)
+
+
+def read(path, loads=json.loads):
+    return [loads(line) for line in path.read_text("utf-8").splitlines()]
+
+
+def test_import_keeps_every_record_and_field(folder, database):
+    _, *records, _ = read(folder / "export.jsonl", exact)
+    counts = pgq_json(database, "import", str(folder / "export.jsonl"))
+    expected = Counter(record["type"] for record in records)
+    expected["queue"] = len({record["queue"] for record in records if record["type"] == "queue"})
+    running = [record for record in records if "lease_until" in record]
+    assert counts == {**expected, "existing_queue": 0, "released_job": len(running)}
+
+    # The sample's ids have no gaps, so a new installation assigns the same ones.
+    with Client(database) as client:
+        _, *imported, _ = map(exact, client.export_jobs())
+    for old, new in zip(records, imported, strict=True):
+        # An import resets tokens, releases leases, and dates no queue in the future.
+        reset = {"token", "created_at"}
+        if old in running:
+            reset |= {"lease_until", "worker", "attempt", "turn"}
+        kept = old.keys() - reset
+        assert {key: new.get(key, "absent") for key in kept} == {key: old[key] for key in kept}
+
+
+def test_imported_jobs_run(folder, database):
+    pgq_json(database, "import", str(folder / "export.jsonl"))
+    with Client(database) as client:
+        done = client.get_job_by_external_id("mails", "order-1")
+        assert client.get_result(done.job_id).result == {"sent": 1}
+        for key in ("key", "window"):
+            assert client.enqueue("mails", dedup_key=key).outcome == "existing"
+        for state, action in {"suspended": client.resume, "cancelled": client.restore_job}.items():
+            (job,) = client.list_jobs(queue="mails", state=state)
+            action(job.job_id)
+        assert len(client.redrive_queue("letters")) == 1
+        assert client.unblock_group("groups", "blocked") == 1
+        client.resume_queue("routed")
+        assert [job.payload for job in client.pop("routed")] == ["letter"]
+
+        pending = {job.job_id for job in client.list_jobs() if job.state not in ("dead", "done")}
+        handlers = dict.fromkeys(["mails", "groups"], lambda _: None)
+        jobs = [run.job for run in drain(client, handlers, with_scheduled=True).runs]
+    assert sorted(job.job_id for job in jobs) == sorted(pending)
+    order = [job.payload for job in jobs]
+    assert order.index("child") < order.index("parent")
+    assert order.index("urgent") < order.index("dependent")
+    assert [job.payload for job in jobs if job.group_key == "g"] == [
+        f"group {n}" for n in range(1, 5)
+    ]
+
+
+def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
+    client.create_queue("tasks", keep_done=timedelta(days=1))
+    registry, tasks, received = echo_tasks(client)
+    for sample in read(folder / "tasks.jsonl"):
+        name = sample["headers"]["task"]
+        client.enqueue("tasks", sample["payload"], headers=sample["headers"])
+        assert drain(client, registry, reraise=True).acked == 1
+
+        job_id = client.enqueue("tasks", sample["payload"], headers=sample["headers"]).job_id
+        (job,) = client.claim("tasks", "w")
+        result = json.dumps(sample["result"])
+        conn.execute("select pgq_sql.ack(%s, %s, %s)", [job_id, job.token, result])
+        for value in (received[name], tasks[name].job(job_id).result(timeout=10)):
+            # The text shows a time zone and trailing zeros, which equality ignores.
+            expected = CALLS[name][1]
+            assert (value, type(value), str(value)) == (expected, type(expected), str(expected))
+    assert received
+
+
+def test_tasks_store_what_the_release_stored(folder, database):
+    """The release's workers and callers can then read the jobs of this package."""
+    stored = list(map(json.loads, run_tasks(database)))
+    assert [sample for sample in read(folder / "tasks.jsonl") if sample not in stored] == []

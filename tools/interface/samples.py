@@ -1,0 +1,101 @@
+"""Write samples of the data that a release stores: an export file, and the jobs of tasks."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+import psycopg
+
+from pgq_sql import Client
+from pgq_sql.testing import drain
+
+from .sample_tasks import CALLS, echo_tasks
+
+# Retention periods and deadlines are long, so that nothing in a sample expires.
+JOBS = r"""
+    set search_path = pgq_sql;
+    select create_queue('letters'), create_queue('dropped', keep_dead => '36500 days');
+    select create_queue('routed', dead_letter_queue => 'letters', policy => 'short',
+      max_running => 3, rate_limit => 100, rate_interval => '2 s', notify => false);
+    select create_queue('mails', keep_done => '36500 days', keep_dead => '36500 days');
+    select create_queue('groups', dead_group => 'block', keep_dead => '36500 days', options =>
+      '{"group_order": "round_robin", "max_backlog": 1, "max_run_time": "1 hour"}');
+
+    -- Dead jobs, a dead letter and a blocked group.
+    select enqueue('dropped', '"orphan"'), enqueue('routed', '"letter"'),
+      enqueue('groups', '"blocker"', group_key => 'blocked'),
+      enqueue('mails', '"dead"', headers => '{"task": "send"}', dedup_key => 'dead');
+    select dead_letter(job_id, token, 'fatal')
+    from unnest('{dropped,routed,groups,mails}'::text[]) n, claim(n, 'w');
+    select drop_queue('dropped'), pause_queue('routed');
+    select enqueue('groups', '"blocked"', group_key => 'blocked');
+
+    -- A running job with progress, and the rest of its group.
+    select enqueue('groups', to_jsonb('group ' || n), group_key => 'g')
+    from generate_series(1, 4) n;
+    select heartbeat(job_id, token, '1 hour', '{"step": 1}') from claim('groups', 'w', 4);
+    select claim('groups', 'w');
+    select alter_queue('groups', group_limit => 2);
+
+    -- History, a dedup window and a failed attempt.
+    select enqueue('mails', '"done"', dedup_key => 'window', dedup_for => '36500 days',
+      options => '{"external_id": "order-1"}');
+    select ack(job_id, token, '{"sent": 1}') from claim('mails', 'w');
+    select cancel(job_id) from enqueue('mails', '"cancelled"', priority => 2, max_attempts => 7);
+    select enqueue('mails', '"retried"', max_attempts => 9, visibility_timeout => '2 min',
+      expires_in => '36500 days', retry_backoff => 'linear', retry_factor => 1.5,
+      retry_delay => '1 s', retry_max_delay => '1 min', retry_jitter => '[0.5,1)',
+      dedup_key => 'key', options => '{"keep_done": "36000 days", "max_run_time": "10 min"}');
+    select retry(job_id, token, E'first line\nsecond line', '1 hour') from claim('mails', 'w');
+
+    -- Later jobs have a second version of the settings.
+    select alter_queue('mails', max_attempts => 2);
+
+    -- A tree with one finished child, and a dependency.
+    select enqueue_tree('{"queue": "mails", "payload": "parent", "on_dead": "hold", "children": [
+      {"payload": "done child", "priority": 1}, {"payload": "child"}]}');
+    select ack(job_id, token, '[1, 2]') from claim('mails', 'w');
+    select enqueue('mails', '"dependent"', depends_on => array[job_id], on_dead => 'cancel')
+    from enqueue('mails', '"urgent"', priority => 5);
+
+    select enqueue('mails', '"suspended"', options => '{"suspended": true}');
+    select enqueue('mails', 'null', run_at => '2100-01-01Z');
+    select enqueue('mails', '[12345678901234567.890, true, "é😀\\"]', headers => '{"h": null}');
+
+    -- Through the public functions, only a race leaves a pending unpark.
+    insert into passed_over (queue_id, group_key)
+    select id, 'g' from queue where name = 'groups' and current"""
+
+TASK_JOBS = """
+    select jsonb_build_object('headers', headers, 'payload', payload, 'result', result)::text
+    from pgq_sql.done_jobs where queue = 'tasks' order by job_id"""
+
+
+def populate(conn: psycopg.Connection[Any]) -> None:
+    """Add queues and jobs that give every type of export record. `conn` is in autocommit mode."""
+    # A claim does not see some changes of its own transaction, so each statement commits.
+    for statement in JOBS.split(";\n"):
+        conn.execute(statement.encode())
+
+
+def run_tasks(dsn: str) -> list[str]:
+    """Enqueue and run the sample calls, and return each finished job as JSON."""
+    with Client(dsn) as client, psycopg.connect(dsn) as conn:
+        client.create_queue("tasks", keep_done=timedelta(days=1))
+        registry, tasks, _ = echo_tasks(client)
+        for name, (_, value) in CALLS.items():
+            tasks[name].enqueue(value)
+        drain(client, registry, reraise=True)
+        return [line for (line,) in conn.execute(TASK_JOBS)]
+
+
+def write_samples(dsn: str, folder: Path) -> None:
+    """Write export.jsonl and tasks.jsonl to a new folder. The database must have no queues."""
+    with Client(dsn) as client, psycopg.connect(dsn, autocommit=True) as conn:
+        populate(conn)
+        files = {"export.jsonl": list(client.export_jobs()), "tasks.jsonl": run_tasks(dsn)}
+    folder.mkdir()
+    for name, lines in files.items():
+        (folder / name).write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
