@@ -1,5 +1,8 @@
 """Python client and worker for pgq_sql, a job queue in PostgreSQL."""
 
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from .batches import BatchItem
 from .client import AsyncClient, Client
@@ -54,26 +57,40 @@ from .models import (
     WorkerState,
 )
 from .trees import Tree
-from .worker import (
-    AbandonLease,
-    AsyncBatch,
-    AsyncHandlers,
-    AsyncRunningJob,
-    AsyncWorker,
-    Batch,
-    BatchConsumer,
-    Consumer,
-    DeadLetter,
-    Handlers,
-    Health,
-    Lost,
-    Report,
-    Retry,
-    RunningJob,
-    Schedule,
-    Snooze,
-    Worker,
-)
+
+# The worker is imported on first use, so that producers and most commands start faster.
+if TYPE_CHECKING:
+    from .worker import (
+        AbandonLease,
+        AsyncBatch,
+        AsyncHandlers,
+        AsyncRunningJob,
+        AsyncWorker,
+        Batch,
+        BatchConsumer,
+        Consumer,
+        DeadLetter,
+        Handlers,
+        Health,
+        Lost,
+        Report,
+        Retry,
+        RunningJob,
+        Schedule,
+        Snooze,
+        Worker,
+    )
+else:
+
+    def __getattr__(name: str) -> object:
+        if name != "worker" and name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        worker = import_module(".worker", __name__)
+        return globals().setdefault(name, worker if name == "worker" else getattr(worker, name))
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
+
 
 __all__ = [
     "AbandonLease",

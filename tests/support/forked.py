@@ -17,6 +17,8 @@ CONTEXT.set_forkserver_preload(
         "alembic.config",
         "asyncpg",
         "pgq_sql.cli",
+        "pgq_sql.cli._migrate",
+        "pgq_sql.cli._worker",
         "psycopg2",
         "pytest",  # multiprocessing imports the parent's main module in each child.
         "sqlalchemy.ext.asyncio",

@@ -5,45 +5,91 @@ from __future__ import annotations
 import io
 import os
 import sys
-from collections.abc import Callable
-from typing import Annotated, cast
+from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib import import_module
+from keyword import iskeyword
+from typing import Annotated, Any, cast
 
 import psycopg
 import typer
+from typer.core import TyperGroup
 
 from .._schema import _install
 from ..errors import PgqError
-from . import (
-    _access,
-    _control,
-    _dead,
-    _dead_list,
-    _doctor,
-    _enqueue,
-    _inspect,
-    _job,
-    _jobs,
-    _lifecycle,
-    _manage,
-    _migrate,
-    _monitor,
-    _outbox,
-    _queues,
-    _router,
-    _schedules,
-    _stats,
-    _topics,
-    _transfer,
-    _wait,
-    _web,
-    _worker,
-)
 from ._base import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
-from ._demo import demo
 from ._output import single_line
+
+COMMANDS = {
+    name: (panel, module)
+    for panel, module, names in (
+        ("Install", "_migrate", "migrate sql version"),
+        ("Install", "_access", "grant revoke"),
+        ("Inspect", "_inspect", "queues"),
+        ("Inspect", "_stats", "stats"),
+        ("Inspect", "_jobs", "jobs"),
+        ("Inspect", "_job", "job"),
+        ("Inspect", "_wait", "wait"),
+        ("Inspect", "_dead_list", "dead"),
+        ("Inspect", "_inspect", "blocked"),
+        ("Inspect", "_stats", "top"),
+        ("Inspect", "_monitor", "workers throughput"),
+        ("Inspect", "_topics", "subscriptions"),
+        ("Inspect", "_doctor", "doctor"),
+        ("Manage", "_queues", "create alter drop"),
+        ("Manage", "_enqueue", "enqueue"),
+        ("Manage", "_topics", "publish subscribe unsubscribe"),
+        ("Manage", "_dead", "redrive discard unblock"),
+        ("Manage", "_control", "cancel promote suspend resume-jobs"),
+        ("Manage", "_lifecycle", "restore dead-letter discard-done release-key"),
+        ("Manage", "_manage", "purge pause resume sweep"),
+        ("Manage", "_transfer", "export import"),
+        ("Run", "_worker", "worker"),
+        ("Run", "_outbox", "outbox"),
+        ("Run", "_web", "web"),
+        ("Run", "_demo", "demo"),
+        ("Manage", "_schedules", "schedules"),
+        ("Install", "_router", "router"),
+    )
+    for name in names.split()
+}
+"""The help panel and the module of each command, in the order of `pgq --help`."""
+
+
+@cache
+def _load(name: str, panel: str, module_name: str) -> Any:
+    """Import a command: the module's `group` of subcommands, or else its function of that name."""
+    module = vars(import_module(f".{module_name}", __package__))
+    parent = typer.Typer()
+    if "group" in module:
+        parent.add_typer(module["group"], name=name, rich_help_panel=panel)
+    else:
+        function = name.replace("-", "_") + "_" * iskeyword(name)
+        parent.command(name, rich_help_panel=panel)(module[function])
+    return typer.main.get_group(parent).commands[name]
+
+
+class _LazyCommands(Mapping[str, Any]):
+    """Imports a command when it is looked up, so that a run loads only the code that it needs."""
+
+    def __getitem__(self, name: str) -> Any:
+        return _load(name, *COMMANDS[name])
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(COMMANDS)
+
+    def __len__(self) -> int:
+        return len(COMMANDS)
+
+
+class _LazyGroup(TyperGroup):
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings | {"commands": _LazyCommands()})
+
 
 app = typer.Typer(
     name="pgq",
+    cls=_LazyGroup,
     invoke_without_command=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -52,7 +98,7 @@ app = typer.Typer(
 
 def _print_version_and_exit(requested: bool) -> None:
     if requested:
-        _migrate.version()
+        import_module("._migrate", __package__).version()
         raise typer.Exit
 
 
@@ -70,57 +116,6 @@ def root(
     if context.invoked_subcommand is None:
         print(context.get_help())
         raise typer.Exit(USAGE)
-
-
-PANELS: dict[str, tuple[Callable[..., None], ...]] = {
-    "Install": (_migrate.migrate, _migrate.sql, _migrate.version, _access.grant, _access.revoke),
-    "Inspect": (
-        _inspect.queues,
-        _stats.stats,
-        _jobs.jobs,
-        _job.job,
-        _wait.wait,
-        _dead_list.dead,
-        _inspect.blocked,
-        _stats.top,
-        _monitor.workers,
-        _monitor.throughput,
-        _topics.subscriptions,
-        _doctor.doctor,
-    ),
-    "Manage": (
-        _queues.create,
-        _queues.alter,
-        _queues.drop,
-        _enqueue.enqueue,
-        _topics.publish,
-        _topics.subscribe,
-        _topics.unsubscribe,
-        _dead.redrive,
-        _dead.discard,
-        _dead.unblock,
-        _control.cancel,
-        _control.promote,
-        _control.suspend,
-        _control.resume_jobs,
-        _lifecycle.restore,
-        _lifecycle.dead_letter,
-        _lifecycle.discard_done,
-        _lifecycle.release_key,
-        _manage.purge,
-        _manage.pause,
-        _manage.resume,
-        _manage.sweep,
-        _transfer.export,
-        _transfer.import_,
-    ),
-    "Run": (_worker.worker, _outbox.outbox, _web.web, demo),
-}
-for panel, commands in PANELS.items():
-    for command in commands:
-        app.command(command.__name__.rstrip("_").replace("_", "-"), rich_help_panel=panel)(command)
-app.add_typer(_schedules.group, name="schedules", rich_help_panel="Manage")
-app.add_typer(_router.group, name="router", rich_help_panel="Install")
 
 
 def main() -> None:

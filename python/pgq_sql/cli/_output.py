@@ -15,8 +15,8 @@ from decimal import Decimal
 from itertools import repeat
 from typing import Any
 
+from .._controls import CONTROLS
 from ..models import Unreadable
-from ..worker._runtime._log import CONTROLS
 
 UNITS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 """The length of each printed duration unit, in milliseconds."""

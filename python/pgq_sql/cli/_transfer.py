@@ -10,8 +10,8 @@ from typing import Annotated
 
 import typer
 
+from .._controls import CONTROLS
 from .._schema import _install
-from ..worker._runtime._log import CONTROLS
 from ._base import FAILED, AsJson, Dsn, Schema, fail, open_client
 from ._lines import MAX_LENGTH, numbered_lines
 from ._options import integer_option

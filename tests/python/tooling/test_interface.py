@@ -122,8 +122,7 @@ def test_sql_changes_are_detected(conn):
 
 
 def test_package_changes_are_detected(monkeypatch):
-    commands = [one for one in cli.app.registered_commands if one.callback.__name__ != "doctor"]
-    monkeypatch.setattr(cli.app, "registered_commands", commands)
+    monkeypatch.delitem(cli._app.COMMANDS, "doctor")
     monkeypatch.setattr(pgq_sql, "__all__", [name for name in pgq_sql.__all__ if name != "Route"])
     monkeypatch.setattr(pgq_sql.AsyncClient, "ack", pgq_sql.Client.ack)
     monkeypatch.setitem(errors._BY_SQLSTATE, "JQ001", pgq_sql.JobNotFound)

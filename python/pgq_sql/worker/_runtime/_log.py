@@ -6,14 +6,10 @@ import logging
 import re
 from contextlib import suppress
 
+from ..._controls import CONTROLS
 from ..._task_names import shown_task
 from ...models import Job
 from ._encoded import decoded
-
-CONTROLS = re.compile(
-    r"[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ud800-\udfff]+"
-)
-"""C0, DEL, C1, bidirectional controls, line separators, and surrogates, which cannot be encoded."""
 
 log = logging.getLogger("pgq_sql.worker")
 
