@@ -1,113 +1,112 @@
 """Mutants that break no guarantee, so no test is expected to detect them."""
 
+# ruff: noqa: E501
+
 EQUIVALENT = {
-    "_advance_tail/clock/1": ("_now()", "changes only when the next sweep is due"),
-    "_advance_tail/clock/2": ("_now()", "changes only when the next sweep is due"),
-    "_advance_tail/comparison/2": (
-        "(last.head, last.head_id)",
-        "the tail equals the head either way",
+    "_advance_tail/clock/_now() + greatest(interval '1 second', 20 * (_now() - clock))": (
+        "changes only when the next sweep is due"
     ),
-    "_advance_tail/comparison/3": ("oldest <= horizon", "a lower id only lengthens the next sweep"),
-    "_advance_watermarks/comparison/2": ("(j.run_at, j.id) >", "writes a redundant watermark"),
-    "_advance_watermarks/comparison/3": ("(j.run_at, j.id) >=", "only delays the next watermark"),
-    "_advance_watermarks/comparison/6": (
-        "j.run_at < horizon",
-        "moves a boundary by one microsecond",
+    "_advance_tail/clock/_now() - clock": "changes only when the next sweep is due",
+    "_advance_tail/comparison/(j.run_at, j.id) < (last.head, last.head_id)": (
+        "the tail equals the head either way"
     ),
-    "_apply_import/clock/1": ("_now()", "the error history is due for a sweep either way"),
-    "_apply_on_dead/fence/1": ("j.lease_until is null", "an unevaluated job cannot be claimed"),
-    "_apply_on_dead/lock/1": ("for update skip locked", "_evaluate_deps has locked the rows"),
-    "_apply_on_dead/wait/1": ("for update skip locked", "_evaluate_deps has locked the rows"),
-    "_backlogged_groups/comparison/3": ("g.ready > target.group_limit", "examines an extra group"),
-    "_backlogged_groups/comparison/5": ("h.run_at > clock", "examines an extra group"),
-    "_backlogged_groups/fence/1": ("j.lease_until is null", "examines an extra group"),
-    "_backlogged_groups/fence/2": ("h.lease_until is not null", "examines an extra group"),
-    "_backoff/comparison/1": ("ln(factor) >=", "both branches return the cap at the boundary"),
-    "_blocked_in_group/comparison/2": ("holder.id)", "the job is due, so it cannot match itself"),
-    "_lock_jobs/fence/1": (
-        "j.lease_until is null",
-        "the next statement locks the other jobs too",
+    "_advance_tail/comparison/oldest <= horizon": "a lower id only lengthens the next sweep",
+    "_advance_watermarks/comparison/(j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
+        "writes a redundant watermark"
     ),
-    "_interface/grant/_now": ("'_now'", "_now only returns the time"),
-    "_claim_grouped/comparison/1": ("if round > 2", "the candidates are already in that order"),
-    "_claim_grouped/fence/2": ("y.lease_until is null", "a claimed row has a different ctid"),
-    "_delete_for_replace/fence/2": ("r.token = 0", "the job's other rows are of ended attempts"),
-    "_delete_links/lock/1": ("select x.ctid", "the delete locks the same rows"),
-    "_evaluate_deps/comparison/1": ("j.run_at < 'infinity'", "a suspended job stays suspended"),
-    "_evaluate_deps/fence/1": ("j.lease_until is null", "an unevaluated job cannot be claimed"),
-    "_evaluate_deps/lock/1": (
-        "for update skip locked",
-        "the claim also locks the job, and a new child resets its evaluation",
+    "_advance_watermarks/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
+        "only delays the next watermark"
     ),
-    "_expired_leases_past_head/comparison/1": (
-        ">= (coalesce(head",
-        "the watermark first advances past a running job at the head",
+    "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
+    "_apply_import/clock/_now()": "the error history is due for a sweep either way",
+    "_apply_on_dead/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
+    "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",
+    "_apply_on_dead/wait/skip locked": "_evaluate_deps has locked the rows",
+    "_backlogged_groups/comparison/g.ready > target.group_limit": "examines an extra group",
+    "_backlogged_groups/comparison/h.run_at > clock": "examines an extra group",
+    "_backlogged_groups/fence/h.lease_until is not null": "examines an extra group",
+    "_backlogged_groups/fence/j.lease_until is null": "examines an extra group",
+    "_backoff/comparison/(attempt - 1) * ln(factor) >= ln(cap) - ln(base)": (
+        "both branches return the cap at the boundary"
     ),
-    "_expired_leases_past_head/comparison/3": (
-        ">= (coalesce(head",
-        "the first query returns the job at the head",
+    "_blocked_in_group/comparison/(coalesce(j.resume_at, j.run_at), j.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
+        "the job is due, so it cannot match itself"
     ),
-    "_expired_leases_past_head/fence/1": (
-        "x.lease_until <= clock",
-        "_sweep_lane repeats the check",
+    "_claim_grouped/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
+    "_delete_for_replace/fence/r.token = 0": "the job's other rows are of ended attempts",
+    "_delete_links/lock/for update skip locked": "the delete locks the same rows",
+    "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
+    "_evaluate_deps/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
+    "_evaluate_deps/lock/for update skip locked": (
+        "the claim also locks the job, and a new child resets its evaluation"
     ),
-    "_first_in_groups/comparison/2": ("run_at) >= tail", "falls back to _next_in_groups"),
-    "_first_in_groups/comparison/3": ("run_at) <= clock", "falls back to _next_in_groups"),
-    "_first_in_groups/comparison/4": ("j.run_at <= clock", "falls back to _next_in_groups"),
-    "_free_slots/comparison/1": (
-        "_queue_tail(target.id, clock)",
-        "unparks extra jobs, but claims enforce the limit",
+    "_expired_leases_past_head/comparison/(h.run_at, h.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
+        "the first query returns the job at the head"
     ),
-    "_head_is_stalled/fence/1": ("j.lease_until is null", "_park_group_backlog repeats the check"),
-    "_lock_batch/clock/1": ("j.lease_until > _now()", "the settling statement repeats the check"),
-    "_lock_group_batch/comparison/1": ("group_limit > 1", "with one slot, the first job may run"),
-    "_lock_limit_usage/clock/1": ("clock := _now()", "briefly counts an expired lease"),
-    "_lock_limit_usage/fence/1": (
-        "r.lease_until is not null",
-        "a later statement repeats the check",
+    "_expired_leases_past_head/comparison/(j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
+        "the watermark first advances past a running job at the head"
     ),
-    "_try_sweep_lock/call/1": ("(key)", "concurrent sweeps skip each other's rows"),
-    "_next_in_groups/comparison/1": ("< target.group_limit", "no slot is free at the boundary"),
-    "_park_group_backlog/call/1": (
-        "pg_try_advisory_xact_lock",
-        "the rows of the slot holders are also locked",
+    "_expired_leases_past_head/fence/x.lease_until <= clock": "_sweep_lane repeats the check",
+    "_explain_limits/fence/j.lease_until is not null": "the count checks each lease again",
+    "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) <= clock": (
+        "falls back to _next_in_groups"
     ),
-    "_park_group_backlog/comparison/2": (
-        "> target.group_limit",
-        "no holder is in excess at the boundary",
+    "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) >= tail": (
+        "falls back to _next_in_groups"
     ),
-    "_park_group_jobs/fence/1": ("x.lease_until is null", "a running job is a slot holder"),
-    "_park_group_jobs/fence/2": ("x.lease_until is null", "a running job is a slot holder"),
-    "_park_group_jobs/fence/3": ("x.lease_until is null", "the group lock excludes claims"),
-    "_record_link_outcome/comparison/1": (
-        "j.run_at < 'infinity'",
-        "_unpark_dependents then finds no job",
+    "_first_in_groups/comparison/j.run_at <= clock": "falls back to _next_in_groups",
+    "_free_slots/comparison/j.run_at >= _queue_tail(target.id, clock)": (
+        "unparks extra jobs, but claims enforce the limit"
     ),
-    "_record_link_outcome/fence/1": (
-        "j.lease_until is null",
-        "_unpark_dependents then finds no job",
+    "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
+    "_import_queues/clock/_now()": "only a lower bound for run_at",
+    "_interface/grant/_now": "_now only returns the time",
+    "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
+    "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
+    "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
+    "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
+    "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
+    "_next_in_groups/comparison/count(*) < target.group_limit": "no slot is free at the boundary",
+    "_park_group_backlog/call/pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key))": (
+        "the rows of the slot holders are also locked"
     ),
-    "_explain_limits/fence/1": ("j.lease_until is not null", "the count checks each lease again"),
-    "_import_queues/clock/1": ("least(r.created_at, _now())", "only a lower bound for run_at"),
-    "_record_suspects/clock/1": ("_now()", "the timestamp only scales a random delay"),
-    "_reserve_key/clock/1": (
-        ".until > _now()",
-        "affects only a window that ends during the lock wait",
+    "_park_group_backlog/comparison/cardinality(holders) > target.group_limit": (
+        "no holder is in excess at the boundary"
     ),
-    "_settle_mixed/clock/1": ("> _now()", "the settling statement repeats the check"),
-    "_try_lock_ready/fence/1": ("y.lease_until is null", "the claiming update repeats the check"),
-    "ack/clock/1": ("> _now()", "the job cannot be claimed while ack waits for its row"),
-    "ack_many/clock/1": ("> _now()", "same reason as for ack"),
-    "alter_queue/clock/1": ("created_at := _now()", "only a lower bound for run_at"),
-    "alter_queue/comparison/1": (".group_limit >", "searches for free slots and finds none"),
-    "create_queue/clock/1": ("created_at := _now()", "only a lower bound for run_at"),
-    "pause_children/fence/1": ("j.lease_until is null", "suspend repeats the check"),
-    "promote/fence/1": ("j.lease_until is null", "a running job is already due"),
-    "require_lease/clock/1": ("> _now()", "same reason as for ack"),
-    "restore_job/clock/1": (
-        "from done_job_legacy",
-        "a job in legacy history has no row in done_job to wait for",
+    "_park_group_jobs/fence/x.lease_until is null (after _turn_holds_slot() and x.run_at <= clock and)": (
+        "the group lock excludes claims"
     ),
-    "subscribe/clock/1": ("_now()", "the timestamp is informational"),
+    "_park_group_jobs/fence/x.lease_until is null (after _turn_unparked() and x.run_at <= clock and)": (
+        "a running job is a slot holder"
+    ),
+    "_park_group_jobs/fence/x.lease_until is null (after clock and x.run_at <= clock and)": (
+        "a running job is a slot holder"
+    ),
+    "_record_link_outcome/comparison/j.run_at < 'infinity'": "_unpark_dependents then finds no job",
+    "_record_link_outcome/fence/j.lease_until is null": "_unpark_dependents then finds no job",
+    "_record_suspects/clock/_now()": "the timestamp only scales a random delay",
+    "_reserve_key/clock/existing.until > _now()": (
+        "affects only a window that ends during the lock wait"
+    ),
+    "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
+    "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",
+    "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (
+        "concurrent sweeps skip each other's rows"
+    ),
+    "ack/clock/j.lease_until > _now()": "the job cannot be claimed while ack waits for its row",
+    "ack_many/clock/j.lease_until > _now()": "same reason as for ack",
+    "alter_queue/clock/_now()": "only a lower bound for run_at",
+    "alter_queue/comparison/updated.group_limit > before.group_limit": (
+        "searches for free slots and finds none"
+    ),
+    "create_queue/clock/_now()": "only a lower bound for run_at",
+    "pause_children/fence/j.lease_until is null": "suspend repeats the check",
+    "promote/fence/j.lease_until is null": "a running job is already due",
+    "require_lease/clock/j.lease_until > _now()": "same reason as for ack",
+    "restore_job/clock/d.keep_until > _now()": (
+        "a job in legacy history has no row in done_job to wait for"
+    ),
+    "subscribe/clock/_now()": "the timestamp is informational",
 }
-"""Maps each name to a fragment of its source line, which detects renumbering, and the reason."""
+"""Maps the name of each mutant to the reason."""

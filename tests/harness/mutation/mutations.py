@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import count
 from typing import TYPE_CHECKING
 
 from support.servers import ROOT
@@ -74,7 +75,7 @@ class Mutant:
     function: str
     kind: str
     label: str
-    """The object of a grant. For other kinds, the position within the function, starting at 1."""
+    """The object of a grant. For other kinds, the changed condition or clause; see `labels`."""
     line: str
     """The source line before the change."""
     old: str
@@ -277,28 +278,58 @@ def about(kind: str) -> str:
     return summary[0].lower() + summary[1:]
 
 
+def labels(source: str, code: str, kind: str, edits: list[Edit]) -> list[str]:
+    """Returns a label for each edit that does not depend on its position in the function.
+
+    A label is the text of the changed condition or clause. If the function has that text several
+    times, the label also has as many preceding words as are needed to distinguish them.
+    """
+    spans = [(start, end) for start, end, _ in edits]
+    if spans and kind in ("clock", "comparison"):
+        conditions = sorted(atoms(code), key=lambda atom: atom.end - atom.start)
+        spans = [
+            next((one.start, one.end) for one in conditions if one.start <= start < one.end)
+            for start, _ in spans
+        ]
+    texts = [" ".join(words(source[start:end])) for start, end in spans]
+    found = []
+    for text, (start, _) in zip(texts, spans, strict=True):
+        same = [at for other, (at, _) in zip(texts, spans, strict=True) if other == text]
+        if others := [words(source[:at]) for at in same if at != start]:
+            before = words(source[:start])
+            n = next(n for n in count(3) if all(one[-n:] != before[-n:] for one in others))
+            found.append(f"{text} (after {' '.join(before[-n:])})")
+        else:
+            found.append(text)
+    return found
+
+
+def words(text: str) -> list[str]:
+    """Splits SQL at white space, omitting comments."""
+    return re.sub(r"--[^\n]*", "", text).split()
+
+
 def mutants() -> Iterator[Mutant]:
     """Yields all mutants in file order."""
     for file in sorted(FUNCTIONS.glob("*/*.sql")):
-        if file.parent.name == "inspect" or file.stem in REPORTING_FUNCTIONS:
+        if file.parent.name != "inspect" and file.stem not in REPORTING_FUNCTIONS:
+            yield from mutants_of(file.stem, file.read_text())
+
+
+def mutants_of(function: str, source: str) -> Iterator[Mutant]:
+    """Yields the mutants of one function."""
+    code = masked(source)
+    for kind, find in KINDS.items():
+        if kind == "grant" and function != "_interface":
             continue
-        source = file.read_text()
-        code = masked(source)
-        for kind, find in KINDS.items():
-            if kind == "grant" and file.stem != "_interface":
-                continue
-            text = source if kind in ("revoke", "grant") else code
-            for ordinal, (start, end, new) in enumerate(find(text), 1):
-                line = source[:end].splitlines()[-1].strip() + source[end:].partition("\n")[0]
-                yield Mutant(
-                    file.stem,
-                    kind,
-                    line.split("'")[1] if kind == "grant" else str(ordinal),
-                    line,
-                    source[start:end],
-                    new,
-                    source[:start] + new + source[end:],
-                )
+        edits = list(find(source if kind in ("revoke", "grant") else code))
+        names = [""] * len(edits) if kind == "grant" else labels(source, code, kind, edits)
+        for label, (start, end, new) in zip(names, edits, strict=True):
+            line = source[:end].splitlines()[-1].strip() + source[end:].partition("\n")[0]
+            mutated = source[:start] + new + source[end:]
+            yield Mutant(
+                function, kind, label or line.split("'")[1], line, source[start:end], new, mutated
+            )
 
 
 def install_mutant(conn: Connection, mutant: Mutant) -> None:

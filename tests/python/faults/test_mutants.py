@@ -5,30 +5,30 @@ from collections import Counter
 import pytest
 
 from harness.mutation.equivalent import EQUIVALENT
-from harness.mutation.mutations import DECLARED, KINDS, install_mutant, mutants
+from harness.mutation.mutations import DECLARED, KINDS, install_mutant, mutants, mutants_of
 from harness.mutation.runner import MutantRunner
 
 MIN_MUTANTS = {"revoke": 2}
 """The default is 10. Fewer mutants suggest that a pattern no longer matches the sources."""
 
 KILLERS = {
-    "dead_letter_many/lock/1": (
+    "dead_letter_many/lock/for update of j": (
         "races/test_interleavings.py::test_the_last_attempt_ends_once[dead_letter(1, 1)]"
     ),
-    "_lock_jobs/wait/1": (
+    "_lock_jobs/wait/skip locked": (
         "races/test_interleavings_trees.py::test_a_tree_that_is_being_cancelled_starts_no_more_work"
         "[job_id from claim('q', 'w')-4-2-6]"
     ),
-    "_sweep_lane/fence/3": (
+    "_sweep_lane/fence/j.lease_until <= clock (after 100 end)) and)": (
         "races/test_order_races.py::test_sweep_keeps_a_lease_renewed_after_its_snapshot"
     ),
-    "_claim_grouped/clock/2": (
+    "_claim_grouped/clock/_now() (after if; clock :=)": (
         "races/test_order_races.py::test_lease_starts_after_the_claim_has_its_locks[unchanged]"
     ),
-    "promote/comparison/1": (
+    "promote/comparison/j.run_at < 'infinity'": (
         "races/test_interleavings.py::test_races_on_an_unclaimed_job[suspend-commits-promote]"
     ),
-    "_sweep_lane/call/1": (
+    "_sweep_lane/call/_register_producer(lane_id)": (
         "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
         "[given9-count(*) from sweep()-1]"
     ),
@@ -47,9 +47,22 @@ def test_every_mutant_can_be_installed(conn):
             install_mutant(conn, mutant)
 
 
-def test_equivalent_mutants_match_their_source_lines():
-    lines = {mutant.name: mutant.line for mutant in mutants()}
-    assert [name for name, (text, _) in EQUIVALENT.items() if text not in lines.get(name, "")] == []
+def test_names_are_unique_and_listed_names_exist():
+    names = Counter(mutant.name for mutant in mutants())
+    assert [name for name in (*names, *EQUIVALENT, *KILLERS) if names[name] != 1] == []
+
+
+def test_a_new_condition_renames_no_mutant():
+    source = """
+        select from job j where j.id = 1 and j.run_at < horizon for update;
+        select from job j where j.id = 2 and j.run_at < horizon;"""
+    added = "select from job j where j.run_at <= horizon; -- a comment"
+    before, after = (
+        {mutant.name: mutant.line for mutant in mutants_of("f", text)}
+        for text in (source, added + source)
+    )
+    assert len(before) == 3
+    assert before.items() < after.items()
 
 
 @pytest.mark.slow
