@@ -1,6 +1,7 @@
 -- grant_access and revoke_access: each capability allows exactly what _capabilities lists.
 begin;
 set local search_path = pgq_sql, tap, public;
+\ir support/helpers.sql
 create role "pgq test Producer";
 create role pgq_test_worker;
 create role pgq_test_observer;
@@ -141,12 +142,27 @@ from (values
   ('pgq_test_admin', 'select pgq_sql.purge_queue(''q'')', 'done'),
   ('pgq_test_member', 'select pgq_sql.purge_queue(''q'')', 'done')
 ) v (role, query, expected);
+
+-- Call each of them as a stranger. Some look up their queue, schedule or job before the check.
+select schedule('s', 'q', '@yearly');
+create temp table admin_call as
+select p.proname, format('select pgq_sql.%I(%s)', p.proname, (
+  select string_agg(format('%I => %L', a.name, v.value), ', ')
+  from unnest(p.proargnames[:p.pronargs]) with ordinality a (name, n)
+  left join (values ('queue', 'q'), ('dead_letter_queue', 'q'), ('name', 's'), ('job_id', '1'))
+    v (name, value) using (name)
+  where a.n <= p.pronargs - p.pronargdefaults or a.name = 'queue')) as query
+from pg_proc p
+where p.pronamespace = 'pgq_sql'::regnamespace and p.proname in (
+  select name from _capabilities() group by name having array_agg(capability) <@ '{admin,owner}');
+grant select on admin_call to public;
+set local role pgq_test_stranger;
+create temp table rejection as select proname, pg_temp.error_of(query) as error from admin_call;
+reset role;
 select is_empty(
-  $$ select c.name from _capabilities() c
-     join pg_proc p on p.proname = c.name and p.pronamespace = 'pgq_sql'::regnamespace
-     where p.prosrc not like format(E'%%\nbegin\n  perform _check_caller(%L);%%', c.name)
-     group by c.name having array_agg(c.capability) <@ '{admin,owner}' $$,
-  'every admin function checks its caller first');
+  $$ select * from rejection
+     where error !~ format('^42501 permission denied for function (pgq_sql[.])?%s:', proname) $$,
+  'every admin function rejects a caller without the capability');
 select _repair();
 select ok(
   not has_function_privilege('public', 'purge_queue(text)', 'execute'),

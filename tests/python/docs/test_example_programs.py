@@ -15,6 +15,7 @@ from fastapi.testclient import TestClient
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
+from support.injection import inject, redefine
 from support.servers import ROOT, wait_until
 
 EXAMPLES = ROOT / "examples"
@@ -128,8 +129,8 @@ def test_lost_lease(receipts, conn):
 def test_rate_limit(receipts, conn):
     conn.execute("select alter_queue('receipts', rate_limit => 1, rate_interval => '400 ms')")
     conn.execute("create sequence claims")
-    source = receipts.value("select pg_get_functiondef('_claim_limited'::regproc)")
-    conn.execute(source.replace("\nbegin\n", "\nbegin perform nextval('claims');\n", 1))
+    counted = "perform nextval('claims'); return query select * from ORIGINAL;"
+    inject(conn, redefine("_claim_limited", counted))
     jobs = [receipts.enqueue(order) for order in range(3)]
     receipts.start(poll_ms=FOREVER * 1000)
     receipts.wait_done(jobs[-1])

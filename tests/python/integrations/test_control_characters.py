@@ -1,9 +1,9 @@
 """User text cannot forge a log line or send commands to a terminal."""
 
+import importlib
 import json
 import logging
-import re
-from pathlib import Path
+import pkgutil
 
 import pytest
 
@@ -15,8 +15,13 @@ ESCAPED = r"ä%s\x1b[35m\x07\x7f\x9b\u061c\u200f\u2028\u202e\u2066\rY"
 
 
 def test_every_logger(caplog):
-    source = "".join(path.read_text() for path in Path(pgq_sql.__file__).parent.rglob("*.py"))
-    names = set(re.findall(r'getLogger\("?(pgq_sql[\w.]*|__name__)', source))
+    modules = (
+        importlib.import_module(found.name)
+        for found in pkgutil.walk_packages(pgq_sql.__path__, "pgq_sql.")
+        if not found.name.endswith("__main__") and "._migrations" not in found.name
+    )
+    values = (value for module in modules for value in vars(module).values())
+    names = {value.name for value in values if isinstance(value, logging.Logger)}
     assert "pgq_sql.metrics" in names
     for name in names:
         logging.getLogger(name).error("failed: %s", ValueError(TEXT + "\n\udc80"))

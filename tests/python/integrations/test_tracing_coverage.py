@@ -3,11 +3,10 @@
 import asyncio
 import copy
 import inspect
-import re
 
 import pytest
 
-from pgq_sql import Client, InvalidArgument, tracing
+from pgq_sql import InvalidArgument, tracing
 from pgq_sql.tracing import TracedAsyncClient, TracedClient
 from support.spans import attributes, carried, ids, links, recording
 
@@ -17,11 +16,17 @@ CALLS = {
     "enqueue_tree": ({"queue": "q", "children": ({"children": [{}]}, {"headers": {"a": 1}})},),
     "publish": ("q",),
 }
-# These restore jobs with their original headers.
-RESTORING = {"redrive", "redrive_queue", "change_jobs", "import_jobs", "restore_job"}
 OUTBOX = {"enqueue_outbox", "deliver_outbox"}
-# These insert a copy of an existing job, or the job of a schedule, on behalf of no caller.
-INTERNAL = {"_move_to_dead", "_requeue_parents", "_fire_schedule", "_apply_replacement"}
+# The jobs of a schedule are enqueued later, on behalf of no caller. next_runs only lists times.
+UNTRACED = {"schedule", "next_runs"}
+
+# A function that adds a new job takes its content, or is volatile and open to producers.
+# Other functions can only restore a job, which keeps its original headers.
+CREATING = """
+    select proname from pg_proc
+    where pronamespace = 'pgq_sql'::regnamespace and proname !~ '^_' and (
+      proargnames[:pronargs] && '{payload,payloads,headers}'
+      or provolatile = 'v' and has_function_privilege(oid, 'execute'))"""
 
 
 @pytest.fixture
@@ -37,18 +42,9 @@ def producer(client, database):
         yield producer
 
 
-def test_every_method_that_inserts_jobs_is_covered(conn):
-    query = "select proname, prosrc from pg_proc where pronamespace = 'pgq_sql'::regnamespace"
-    bodies = {
-        name: re.sub(r"--.*|'[^']*'", "", body)
-        for name, body in conn.execute(query)
-        if name not in INTERNAL
-    }
-    calls = {name: set(re.findall(r"(\w+)\(", body)) for name, body in bodies.items()}
-    inserting = {name for name, body in bodies.items() if re.search(r"insert into job\b", body)}
-    while callers := {name for name in calls if calls[name] & inserting} - inserting:
-        inserting |= callers
-    assert inserting & set(dir(Client)) == set(CALLS) | RESTORING | OUTBOX
+def test_every_function_that_creates_jobs_is_covered(as_role):
+    creating = {name for (name,) in as_role("producer").execute(CREATING)}
+    assert creating == set(CALLS) | OUTBOX | UNTRACED
 
 
 @pytest.mark.parametrize("kind", [TracedClient, TracedAsyncClient])
