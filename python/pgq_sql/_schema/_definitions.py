@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from functools import cache
 from importlib.resources.abc import Traversable
 from typing import NamedTuple
 
@@ -102,7 +103,9 @@ def in_creation_order(definitions: Definitions) -> list[Key]:
     return list(visit(list(pending)))
 
 
-def _references(statement: str) -> Iterator[Key]:
+@cache
+def _references(statement: str) -> list[Key]:
+    """Return the functions and views that a statement may name outside its quoted parts."""
     code = re.sub(r"--[^\n]*|'[^']*'|\$\w*\$.*", " ", statement, flags=re.DOTALL)
-    for name, call in re.findall(r"(\w+)(\(?)", code):
-        yield Key("function" if call else "view", name)
+    words = re.findall(r"(\w+)(\(?)", code)
+    return [Key("function" if call else "view", name) for name, call in dict.fromkeys(words)]

@@ -92,7 +92,7 @@ def test_features_of_0002_do_not_need_the_newest_schema(supported):
         Worker(client, {"q": lambda job: job.payload}).run(until_idle=True)
         assert client.get_job_by_external_id("q", "x").job_id == job_id
         assert client.get_job(job_id).state == "done"
-    for command in ("workers", f"why {job_id}", "export q"):
+    for command in ("workers", f"job {job_id}", "export q"):
         pgq(supported, *command.split())
 
 

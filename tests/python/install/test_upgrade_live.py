@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import cache
 from itertools import product
 from pathlib import Path
+from threading import Event
 from typing import TYPE_CHECKING
 
 import pytest
@@ -53,7 +57,7 @@ CALLS = {
 ACK = "select ack(2, 1) = 'acked'"
 
 
-@pytest.fixture(scope="module", params=[*OLDER, NEWEST])
+@pytest.fixture(params=[*OLDER, NEWEST])
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
@@ -70,9 +74,15 @@ from_0001 = pytest.mark.parametrize("start", ["0001"], indirect=True)
 
 
 @pytest.fixture(scope="module")
-def template(server: Server, start: str) -> Iterator[str]:
-    with installed(server, start, SETUP) as name:
-        yield name
+def templates(server: Server) -> Iterator[Callable[[str], str]]:
+    """Returns the template database of a release, which it creates on first use."""
+    with ExitStack() as stack:
+        yield cache(lambda release: stack.enter_context(installed(server, release, SETUP)))
+
+
+@pytest.fixture
+def template(templates: Callable[[str], str], start: str) -> str:
+    return templates(start)
 
 
 @pytest.fixture
@@ -260,7 +270,6 @@ BLOCKED = {
     ("start", "case"),
     [*product(["0001"], BLOCKED), *product([*OLDER, NEWEST], PAUSED)],
     indirect=["start"],
-    scope="module",
 )
 def test_call_in_progress_succeeds_after_the_migration(
     case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
@@ -301,6 +310,31 @@ def test_migration_waits_for_a_change_of_privileges(start, end, session, conn, p
     granting.commit()
     migration.result()
     assert value(observer, "select pgq_sql.schema_version()") == end
+
+
+def test_repeated_calls_succeed_throughout_the_migration(start, end, session, conn, pool):
+    """Each session repeats its statement until it has called the target release."""
+    statement = script(start, end)
+    rounds, stop = Counter(), Event()
+
+    def repeat(caller, call):
+        while not rounds[call, end] and not stop.is_set():
+            release = value(caller, "select schema_version()")
+            caller.execute(call, prepare=True)
+            caller.execute("select pg_sleep(0.01)")
+            rounds[call, release] += 1
+
+    calls = [CALLS[name] for name in ("enqueue", "claim and ack", "get_job", "sweep")]
+    callers = [pool.submit(repeat, session(), call) for call in calls]
+    try:
+        wait_until(lambda: all(rounds[call, start] for call in calls))
+        conn.execute(statement + b"commit")
+        for caller in callers:
+            caller.result()
+    finally:
+        stop.set()
+    enqueued = sum(rounds[CALLS["enqueue"], release] for release in (start, end))
+    assert value(conn, "select count(*) from all_jobs where job_id > 31") == enqueued
 
 
 def test_prepared_statements_succeed_after_the_migration(
