@@ -15,8 +15,7 @@ from ..client import Client
 from ..client._internal import database_of
 from ..errors import VersionMismatch
 from ..models import Finding
-from ..worker._database._listener import PROBE_CHANNEL
-from ..worker._runtime._timings import TIMINGS
+from ..worker._internal import PROBE_CHANNEL, TIMINGS
 from ._base import FAILED, AsJson, Dsn, Schema, is_unreachable, open_client
 from ._output import print_json
 from ._tables import print_table

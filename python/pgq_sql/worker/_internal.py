@@ -12,6 +12,7 @@ from typing import Any
 from ..client import AsyncClient, Client
 from ._database._access import DatabaseAccess
 from ._database._leases import Leases
+from ._database._listener import PROBE_CHANNEL
 from ._database._protocols import ClaimRequest
 from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
@@ -26,6 +27,7 @@ from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
 from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
+from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import Watchdog
 from ._worker import AsyncWorker, Worker
 

@@ -22,7 +22,7 @@ from ..errors import Closed, InvalidArgument
 from ._database._access import DatabaseAccess
 from ._database._shard import find_placement
 from ._dispatch._dispatcher import Dispatcher
-from ._handlers._consumers import AsyncHandlers, Handlers, consumers, reject_coroutines
+from ._handlers._consumers import AsyncHandlers, Handlers, consumers, is_coroutine_function
 from ._handlers._jobs import job_factory
 from ._options import Options, Schedule
 from ._process._application import Application, HasApplication
@@ -227,7 +227,11 @@ class Worker(_Worker):
         find_shard: bool = False,
     ) -> None:
         super().__init__(client, handlers, worker, Options.select(locals(), self._timings))
-        reject_coroutines(self._consumers)
+        for queue, consumer in self._consumers.items():
+            if is_coroutine_function(consumer.handler):
+                raise TypeError(
+                    f"the handler for queue {queue} is async and requires an AsyncWorker"
+                )
         self._application = Application(client, self._consumers)
 
     def run(self, *, signals: bool = False, until_idle: bool = False) -> Report:

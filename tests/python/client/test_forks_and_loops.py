@@ -108,7 +108,7 @@ def test_child_opens_the_transaction_while_locks_are_held(client, conn):
                 own.execute("create table effect ()")
 
         call_timeout = job._context.call_timeout
-        with call_timeout._lock, call_timeout._watchdog._lock:
+        with call_timeout._lock, call_timeout.watchdog._lock:
             codes.append(exit_code(child))
 
     codes = []

@@ -78,21 +78,18 @@ class Listener:
 
     def _run(self) -> None:
         with self._wakeup_reader, self._wakeup_writer:
-            self._listen()
-
-    def _listen(self) -> None:
-        while not self._closed:
-            try:
-                with self._connect() as conn:
-                    _Session(self, conn).serve()
-                return
-            except UNREACHABLE as error:
-                self._sleep(self._access.outage.failed("listener", error))
-            except Exception as error:
-                if not self._failure_logged:
-                    self._failure_logged = True
-                    log.warning("cannot listen, falling back to polling: %s", one_line(error))
-                self._sleep(self._access.timings.listen_retry)
+            while not self._closed:
+                try:
+                    with self._connect() as conn:
+                        _Session(self, conn).serve()
+                    return
+                except UNREACHABLE as error:
+                    self._sleep(self._access.outage.failed("listener", error))
+                except Exception as error:
+                    if not self._failure_logged:
+                        self._failure_logged = True
+                        log.warning("cannot listen, falling back to polling: %s", one_line(error))
+                    self._sleep(self._access.timings.listen_retry)
 
     def _sleep(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds

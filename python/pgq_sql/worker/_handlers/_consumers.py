@@ -151,10 +151,3 @@ def is_coroutine_function(handler: object) -> bool:
     """Return whether `handler` or its `__call__` method is a coroutine function."""
     call = getattr(type(handler), "__call__", None)  # noqa: B004
     return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(call)
-
-
-def reject_coroutines(consumers: Mapping[str, AnyConsumer]) -> None:
-    """Raise TypeError for a coroutine handler, which a thread would never await."""
-    for queue, consumer in consumers.items():
-        if is_coroutine_function(consumer.handler):
-            raise TypeError(f"the handler for queue {queue} is async and requires an AsyncWorker")
