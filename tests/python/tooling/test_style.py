@@ -8,6 +8,7 @@ optionally private helpers for it.
 from __future__ import annotations
 
 import re
+from functools import partial
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,6 @@ from support.servers import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
 SQL = ROOT / "sql"
 FUNCTIONS = sorted((SQL / "functions").rglob("*.sql"))
@@ -143,46 +143,38 @@ def relation_problems(text: str, name: str, kind: str) -> Iterator[str]:
         yield f"no comment on {kind} {name}"
 
 
-def name_of(path: Path) -> str:
-    return str(path.relative_to(SQL))
-
-
-def must_be_empty(problems: Iterator[str]) -> None:
-    found = list(problems)
+def assert_no_problems(paths, find):
+    """Fail with every problem that `find(text, name)` yields for the files."""
+    assert paths
+    found = [
+        f"{path.relative_to(SQL)}: {problem}"
+        for path in paths
+        for problem in find(path.read_text(), path.stem)
+    ]
     assert not found, "\n".join(found)
 
 
-def test_there_are_sources() -> None:
-    assert FUNCTIONS
-    assert TABLES
-    assert VIEWS
+def test_layout():
+    assert_no_problems([*FUNCTIONS, *TABLES, *TYPES, *VIEWS], lambda text, _: layout_problems(text))
 
 
-@pytest.mark.parametrize("path", [*FUNCTIONS, *TABLES, *TYPES, *VIEWS], ids=name_of)
-def test_layout(path: Path) -> None:
-    must_be_empty(layout_problems(path.read_text()))
+def test_functions():
+    assert_no_problems(FUNCTIONS, function_problems)
 
 
-@pytest.mark.parametrize("path", FUNCTIONS, ids=name_of)
-def test_function(path: Path) -> None:
-    must_be_empty(function_problems(path.read_text(), path.stem))
+def test_tables():
+    def find(text, name):
+        return relation_problems(text, name, "sequence" if defined(text, "sequence") else "table")
+
+    assert_no_problems(TABLES, find)
 
 
-@pytest.mark.parametrize("path", TABLES, ids=name_of)
-def test_table(path: Path) -> None:
-    text = path.read_text()
-    kind = "sequence" if defined(text, "sequence") else "table"
-    must_be_empty(relation_problems(text, path.stem, kind))
+def test_types():
+    assert_no_problems(TYPES, partial(relation_problems, kind="type"))
 
 
-@pytest.mark.parametrize("path", TYPES, ids=name_of)
-def test_type(path: Path) -> None:
-    must_be_empty(relation_problems(path.read_text(), path.stem, "type"))
-
-
-@pytest.mark.parametrize("path", VIEWS, ids=name_of)
-def test_view(path: Path) -> None:
-    must_be_empty(relation_problems(path.read_text(), path.stem, "view"))
+def test_views():
+    assert_no_problems(VIEWS, partial(relation_problems, kind="view"))
 
 
 def test_functions_call_only_their_own_folder_and_lower_layers():
