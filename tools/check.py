@@ -8,6 +8,7 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -73,9 +74,10 @@ def run(check: Check) -> bool:
         text=True,
     )
     verdict = "FAILED" if done.returncode else "ok"
-    print(f"{verdict:8} {check.name} ({time.monotonic() - began:.1f} s)", flush=True)
+    report = f"{verdict:8} {check.name} ({time.monotonic() - began:.1f} s)\n"
     if done.returncode:
-        print(f"{done.stdout.rstrip()}\nfix: {check.fix}\n", flush=True)
+        report += f"{done.stdout.rstrip()}\nfix: {check.fix}\n\n"
+    print(report, end="", flush=True)
     return done.returncode == 0
 
 
@@ -85,7 +87,10 @@ def main(words: list[str]) -> int:
     if not chosen:
         print(f"no check has that name; choose from: {', '.join(check.name for check in CHECKS)}")
         return 2
-    results = [run(check) for check in chosen]
+    # The mypy checks share a cache, so they run one at a time, beside the other checks.
+    with ThreadPoolExecutor(1) as mypy, ThreadPoolExecutor(1) as others:
+        runs = [(mypy if "mypy" in check.name else others).submit(run, check) for check in chosen]
+    results = [each.result() for each in runs]
     print(f"checks: {results.count(True)} passed, {results.count(False)} failed")
     return 0 if all(results) else 1
 
