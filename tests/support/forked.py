@@ -9,39 +9,58 @@ import runpy
 import sys
 import tempfile
 import warnings
+from contextlib import contextmanager
+from functools import cache
+from multiprocessing import forkserver
 from pathlib import Path
+from unittest.mock import patch
 
 CONTEXT = multiprocessing.get_context("forkserver")
-CONTEXT.set_forkserver_preload(
-    [
-        "alembic.config",
-        "asyncpg",
-        "pgq_sql.cli",
-        "pgq_sql.cli._migrate",
-        "pgq_sql.cli._worker",
-        "psycopg2",
-        "pytest",  # multiprocessing imports the parent's main module in each child.
-        "sqlalchemy.ext.asyncio",
-    ]
-)
+CONTEXT.set_forkserver_preload(["support.preload"])
+
+
+@cache
+def _start_fork_server():
+    # Before Python 3.12.8, the fork server does not use this process's sys.path for its imports.
+    paths = [str(Path(__file__).parents[1]), os.environ.get("PYTHONPATH")]
+    with patch.dict(os.environ, PYTHONPATH=os.pathsep.join(filter(None, paths))):
+        forkserver.ensure_running()
+
+
+@contextmanager
+def start_module(module, arguments, folder, *, text="", cwd, env):
+    """Yield the command's process, and kill it afterwards if it still runs.
+
+    Its streams are the files stdin, stdout and stderr in `folder`.
+    """
+    streams = [Path(folder, name) for name in ("stdin", "stdout", "stderr")]
+    for path, content in zip(streams, (text, "", ""), strict=True):
+        path.write_text(content, "utf-8")
+    _start_fork_server()
+    process = CONTEXT.Process(target=_main, args=(module, arguments, streams, cwd, env))
+    process.start()
+    try:
+        yield process
+    finally:
+        process.kill()
+        process.join()
+        process.close()
 
 
 def run_module(module, arguments, *, text, cwd, env):
     """Return the command's exit code, standard output and standard error."""
-    with tempfile.TemporaryDirectory() as folder:
-        stdin, stdout, stderr = streams = [Path(folder, str(number)) for number in range(3)]
-        stdin.write_text(text or "", "utf-8")
-        process = CONTEXT.Process(target=_main, args=(module, arguments, streams, cwd, env))
-        process.start()
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        start_module(module, arguments, folder, text=text or "", cwd=cwd, env=env) as process,
+    ):
         process.join()
-        code = process.exitcode
-        process.close()
-        return code, stdout.read_text("utf-8"), stderr.read_text("utf-8")
+        out, err = (Path(folder, name).read_text("utf-8") for name in ("stdout", "stderr"))
+        return process.exitcode, out, err
 
 
 def _main(module, arguments, streams, cwd, env):
     for descriptor, path in enumerate(streams):
-        os.dup2(os.open(path, os.O_RDWR | os.O_CREAT), descriptor)
+        os.dup2(os.open(path, os.O_RDWR), descriptor)
     sys.stdin = os.fdopen(0, encoding="utf-8", closefd=False)
     os.chdir(cwd)
     os.environ.clear()

@@ -7,7 +7,6 @@ import signal
 import socket
 import subprocess
 import sys
-from contextlib import contextmanager
 from dataclasses import asdict, replace
 
 import pytest
@@ -121,22 +120,10 @@ def worker(dsn, folder, *arguments, fails=False):
     return pgq(dsn, "worker", *arguments, cwd=folder, fails=fails)
 
 
-@contextmanager
 def started(dsn, folder, *arguments):
     """Fork a worker that the test can send signals to. Its output goes to files in `folder`."""
-    streams = [folder / name for name in ("stdin", "stdout", "stderr")]
-    (folder / "stderr").touch()
     env = {**os.environ, "PGQ_DSN": dsn}
-    process = forked.CONTEXT.Process(
-        target=forked._main, args=("pgq_sql.cli", ["worker", *arguments], streams, folder, env)
-    )
-    process.start()
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.join()
-        process.close()
+    return forked.start_module("pgq_sql.cli", ["worker", *arguments], folder, cwd=folder, env=env)
 
 
 def wait_for_exit(process, folder):
