@@ -25,7 +25,7 @@ def private_server(pg):
     bindir = bindir_for(Choice.of(pg, os.environ))
     if bindir is None:
         raise SystemExit("this experiment needs PostgreSQL's server programs: see --pg")
-    return PrivateServer(bindir)
+    return PrivateServer(bindir, in_memory=False)
 
 
 @contextmanager

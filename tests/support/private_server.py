@@ -26,6 +26,7 @@ STANDBY_NAME = "follower"
 SETTINGS = {
     "listen_addresses": "",
     "max_connections": "200",
+    "jit": "off",
     # Crash recovery must run as it does in production.
     "fsync": "on",
     "full_page_writes": "on",
@@ -153,8 +154,8 @@ class Node:
 class PrivateServer:
     """A context manager that runs a dedicated server."""
 
-    def __init__(self, bindir):
-        self.server = Choice(bindir=bindir).start()
+    def __init__(self, bindir, *, in_memory=True):
+        self.server = Choice(bindir=bindir).start(in_memory=in_memory)
         cluster = self.server.cluster
         self.node = Node(cluster.bindir, cluster.data, self.server, cluster.account)
         try:

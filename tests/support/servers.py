@@ -164,9 +164,12 @@ class Choice:
         version = subprocess.check_output([self.bindir / "postgres", "--version"], text=True)
         return f"{version.strip()} ({self.bindir})"
 
-    def start(self, *, in_memory=False):
+    def start(self, *, in_memory=False, settings=()):
         """Start or connect to the server, and create the role that owns the test databases."""
-        server = _started(self.bindir, in_memory) if self.dsn is None else _running(self.dsn)
+        if self.dsn is None:
+            server = _started(self.bindir, in_memory, SETTINGS | dict(settings))
+        else:
+            server = _running(self.dsn)
         try:
             with server.admin() as admin:
                 server.version = admin.info.server_version
@@ -180,9 +183,13 @@ class Choice:
 
 @cache
 def psql():
-    """Return the psql on PATH, or that of an installation, or None."""
-    bundled = (shutil.which("psql", path=each.bindir) for each in installations())
-    return shutil.which("psql") or next(filter(None, bundled), None)
+    """Return the psql of the oldest installation, or the one on PATH, or None.
+
+    On Debian, the one on PATH is a Perl script that takes longer than most calls.
+    """
+    oldest_first = sorted(installations(), key=lambda each: each.major)
+    bundled = (shutil.which("psql", path=each.bindir) for each in oldest_first)
+    return next(filter(None, bundled), None) or shutil.which("psql")
 
 
 def install(dsn):
@@ -197,12 +204,16 @@ def install(dsn):
 
 
 def wait_until(predicate, timeout=10.0, *, message="the condition"):
-    """Poll until the predicate is true, or fail after `timeout` seconds."""
-    deadline = time.monotonic() + timeout
+    """Poll until the predicate is true, or fail after `timeout` seconds.
+
+    The pauses grow, so that a costly predicate leaves the CPU to the work that it waits for.
+    """
+    began = time.monotonic()
     while not predicate():
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise AssertionError(f"timed out after {timeout:g} s waiting for {message}")
-        time.sleep(0.005)
+        time.sleep(min(0.002 + waited / 10, 0.05))
 
 
 def wait_for_lock(conn, pid, timeout=10.0):
@@ -221,10 +232,7 @@ def _running(dsn):
         return Server(info.host, info.port, info.user, info.password, "running")
 
 
-def _started(bindir, in_memory):
-    settings = dict(SETTINGS)
-    if (bindir.parent / "lib" / "plpgsql_check.so").exists():
-        settings["shared_preload_libraries"] = "plpgsql_check"  # for test_coverage
+def _started(bindir, in_memory, settings):
     cluster = Cluster(bindir, settings, parent=_tmpfs() if in_memory else None)
     return Server(
         cluster.host, cluster.port, "postgres", "", "started", close=cluster.close, cluster=cluster

@@ -70,7 +70,7 @@ def test_restore_into_a_newer_server(server: Server, bindir: Path) -> None:
     if found is None or found.major <= server.version // 10000:
         pytest.skip("no newer server to restore into")
     newest = found.bindir
-    newer = Choice(bindir=newest).start()
+    newer = Choice(bindir=newest).start(in_memory=True)
     try:
         move(server, bindir, newer, newest)
     finally:

@@ -35,8 +35,8 @@ class Packages:
     def __init__(self, folder: Path) -> None:
         self.tree = folder / "tree"
         shutil.copytree(ROOT, self.tree, ignore=NOT_SOURCES)
-        build = ("-m", "build", "--no-isolation", "--outdir", str(folder), str(self.tree))
-        run(sys.executable, *build, env=TOOLS)
+        options = ("--no-isolation", "--skip-dependency-check", "--outdir", folder)
+        run(sys.executable, "-m", "build", *options, self.tree, env=TOOLS)
         (self.wheel,) = folder.glob("*.whl")
         (self.archive,) = folder.glob("*.tar.gz")
 

@@ -2,12 +2,13 @@
 
 import os
 import subprocess
+from contextlib import closing
 
 import pytest
 
 from support import pgtap
-from support.fixtures import dbname_of
-from support.servers import psql
+from support.fixtures import CHOICE
+from support.servers import Choice, install, psql
 
 STATEMENTS = 0.95
 BRANCHES = 0.90
@@ -27,14 +28,30 @@ COVERAGE = """
 
 
 @pytest.fixture
-def profiled(server, database, admin):
-    """The administrator's URI of a database with pgTAP and the profiler."""
-    loaded = admin.execute("show shared_preload_libraries").fetchone()
-    if loaded is None or "plpgsql_check" not in str(loaded[0]):
-        pytest.skip("the server does not preload plpgsql_check")
+def admin(pytestconfig):
+    """A connection to an installation on a server that preloads the profiler.
+
+    The server under test does not preload it, because it slows down every PL/pgSQL call.
+    """
+    bindir = pytestconfig.stash[CHOICE].bindir
+    if bindir is None or not (bindir.parent / "lib" / "plpgsql_check.so").exists():
+        pytest.skip("the tests cannot start a server with plpgsql_check")
+    settings = {"shared_preload_libraries": "plpgsql_check"}
+    with (
+        closing(Choice(bindir=bindir).start(in_memory=True, settings=settings)) as server,
+        server.database() as name,
+        server.admin(name) as admin,
+    ):
+        install(server.dsn(name, server.owner))
+        yield admin
+
+
+@pytest.fixture
+def profiled(admin):
+    """The administrator's connection string of a database with pgTAP and the profiler."""
     pgtap.load(admin)
     admin.execute("create schema checker; create extension plpgsql_check schema checker")
-    return server.dsn(dbname_of(database))
+    return admin.info.dsn
 
 
 @pytest.mark.slow
