@@ -13,10 +13,11 @@ PYTEST := $(BIN)/python -m pytest -n auto --dist loadfile
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help demo cluster test test-sql test-all lab check sql sync reference freeze bench format dist clean
+.PHONY: help demo cluster test test-full test-versioned test-sql test-all lab check
+.PHONY: sql sync reference freeze bench format dist clean
 
 help: ## list these targets
-	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  ARGS='…' passes options: make test ARGS='-k claim', make demo ARGS='--keep'"
 	@echo "  PGQ_DSN or libpq's variables: use that server instead of a temporary one"
@@ -53,16 +54,24 @@ demo: $(VENV)/.installed-$(if $(filter --web,$(ARGS)),web,demo) ## run a sample 
 cluster: ## run the demo through a router and three shards; requires PL/Proxy
 	@$(MAKE) --no-print-directory demo ARGS='--cluster $(ARGS)'
 
-test: $(VENV)/.installed-dev ## run the quick tests, SQL and Python
-	$(PYTEST) $(ARGS)
+# tests/support/targets.py assigns the tests to these three targets.
+test: $(VENV)/.installed-dev ## run the quick tests: SQL, client, worker and CLI
+	$(PYTEST) --target=quick $(ARGS)
 
-test-%: $(VENV)/.installed-dev ## run them on one major version: make test-15
+# xdist would start the files with the fewest tests last, and here those take the longest.
+test-full: $(VENV)/.installed-dev ## run the other tests: installation, faults, integrations
+	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
+
+test-versioned: $(VENV)/.installed-dev ## run the tests that depend on the server's version
+	$(PYTEST) --target=versioned $(ARGS)
+
+test-%: $(VENV)/.installed-dev ## run test and test-full on one major version: make test-15
 	$(PYTEST) --pg=$* $(ARGS)
 
 test-sql: $(VENV)/.installed-dev ## run only the SQL tests
 	$(PYTEST) -n 0 tests/python/schema/test_pgtap.py $(ARGS)
 
-test-all: test-15 test-18 ## run the quick tests on PostgreSQL 15 and 18
+test-all: test-15 test-18 ## run test and test-full on PostgreSQL 15 and 18
 
 lab: $(VENV)/.installed-dev ## run the slow tests and fault experiments: ARGS='workers --minutes 10'
 	PYTHONPATH=tests $(BIN)/python -W ignore -m lab $(ARGS)

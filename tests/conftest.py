@@ -4,6 +4,7 @@
 `admin` is a superuser connection to the same database. See docs/internals/testing.md.
 """
 
+import gc
 import os
 import signal
 import threading
@@ -14,7 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
-from support import pgtap
+from support import pgtap, targets
 from support.cluster import routed_cluster, server_with_plproxy
 from support.fixtures import CHOICE, dbname_of, no_session_left
 from support.proxy import Proxy
@@ -32,6 +33,11 @@ def pytest_addoption(parser):
         metavar="VERSION|PATH",
         help="server to test on: a major version, a directory of programs, or `embedded`",
     )
+    parser.addoption(
+        "--target",
+        choices=targets.NAMES,
+        help="run only the tests of this make target, unless paths, -k or -m select tests",
+    )
     parser.addoption("--mutant", help="apply this mutation to the schema")
 
 
@@ -48,6 +54,42 @@ def pytest_configure(config):
         for name in list(os.environ):
             if name == "PGQ_DSN" or (name.startswith("PG") and not name.startswith("PGQ_")):
                 del os.environ[name]
+
+
+def _target(config):
+    """Return the value of --target, or None if the command line selects tests in another way."""
+    selects = (
+        config.args_source is pytest.Config.ArgsSource.ARGS
+        or config.getoption("keyword")
+        or config.getoption("markexpr") != "not slow"
+    )
+    return None if selects else config.getoption("--target")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Keep the garbage collector from scanning the imported modules again and again."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
+
+
+def pytest_ignore_collect(collection_path, config):
+    target = _target(config)
+    if target and collection_path.match("test_*.py"):
+        return not targets.may_include(target, collection_path) or None
+    return None
+
+
+def pytest_collection_modifyitems(config, items):
+    if target := _target(config):
+        others = [item for item in items if not targets.includes(target, item)]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if targets.includes(target, item)]
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -17,6 +17,7 @@ from support.install_methods import (
     InstallMethod,
     alembic,
     application,
+    method_case,
     pgq,
     psql,
 )
@@ -25,7 +26,7 @@ from support.servers import Server
 Connection = psycopg.Connection[Any]
 
 every_method = pytest.mark.parametrize(
-    "method", INSTALL_METHODS.values(), ids=INSTALL_METHODS.keys()
+    "method", [method_case(name, method) for name, method in INSTALL_METHODS.items()]
 )
 
 
@@ -81,6 +82,7 @@ def test_the_version_table_matches_schema_version(conn: Connection) -> None:
     )
 
 
+@pytest.mark.quick
 def test_installed_schema_works(empty_database: str, empty: Connection) -> None:
     pgq(empty_database, "migrate", "--schema", ODD_SCHEMA)
     quoted = '"' + ODD_SCHEMA.replace('"', '""') + '"'

@@ -11,7 +11,7 @@ import pytest
 
 from pgq_sql._schema import _releases
 from support import catalog
-from support.install_methods import INSTALL_METHODS, NEWEST
+from support.install_methods import INSTALL_METHODS, NEWEST, method_case
 from support.servers import Server, install, wait_until
 from support.upgrade import OLDER, Connection, column, installed, migrate, value
 
@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 
 # Install methods that share their migration command are tested once.
 METHODS = {method.migrate: name for name, method in INSTALL_METHODS.items()}
+every_method = pytest.mark.parametrize(
+    "method", [method_case(name, migration) for migration, name in METHODS.items()]
+)
 
 # Each job's payload names the case that it covers. Each line runs in its own transaction.
 JOBS = """
@@ -161,7 +164,7 @@ def finish_jobs(roles: dict[str, Connection]) -> None:
     assert admin.execute("select * from doctor()").fetchall() == []
 
 
-@pytest.mark.parametrize("method", METHODS, ids=METHODS.values())
+@every_method
 def test_upgrade_downgrade_and_upgrade_preserve_data(
     method: Callable[[str, str, str, Path], object],
     older: str,
@@ -181,7 +184,7 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
     finish_jobs(roles)
 
 
-@pytest.mark.parametrize("method", METHODS, ids=METHODS.values())
+@every_method
 def test_every_method_gives_the_catalog_of_a_direct_installation(
     method, older, fresh_catalog, database, conn, tmp_path
 ):
@@ -192,6 +195,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
     assert catalog.read(conn) == before
 
 
+@pytest.mark.quick
 def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None:
     roles = create_roles(as_role)
     populate(conn)

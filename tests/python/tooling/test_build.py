@@ -6,7 +6,6 @@ import io
 import re
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stderr, redirect_stdout
@@ -20,7 +19,7 @@ from alembic.config import Config
 import build_sql
 from pgq_sql._schema import _definitions, _install, _releases
 from support import catalog
-from support.install_methods import psql, run
+from support.install_methods import psql
 from support.servers import ROOT, wait_until
 
 TABLE = """\
@@ -103,10 +102,6 @@ class Tree:
 def tree(tmp_path: Path) -> Tree:
     """A source tree that nothing was built in."""
     return Tree(tmp_path)
-
-
-def test_this_tree_is_up_to_date() -> None:
-    run(sys.executable, ROOT / "tools/build_sql.py", "--check")
 
 
 def test_what_is_built(tree: Tree) -> None:

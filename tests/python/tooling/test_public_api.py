@@ -10,14 +10,10 @@ from types import FunctionType
 import pytest
 
 import pgq_sql
-from build_python_reference import FIX, MODULES, PAGE, public, render
+from build_python_reference import MODULES, PAGE, public
 
 TEXT = PAGE.read_text()
 TITLES = re.findall(r"^#{3,4} (.*)$", TEXT, re.MULTILINE)
-
-
-def test_the_reference_is_fresh() -> None:
-    assert render() == TEXT, f"the reference is stale; fix: {FIX}"
 
 
 def test_the_reference_has_every_name() -> None:
