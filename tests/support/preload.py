@@ -1,21 +1,28 @@
 """Prepares the process that `forked` forks, so that no command repeats this work."""
 
 import gc
+from importlib import import_module
 
-import alembic.config  # noqa: F401
-import asyncpg  # noqa: F401
-import psycopg2  # noqa: F401
-import pytest  # noqa: F401 (multiprocessing imports the parent's main module in each child)
-import sqlalchemy.dialects.postgresql
-import sqlalchemy.ext.asyncio  # noqa: F401
 import typer
+from typer.testing import CliRunner
 
-from pgq_sql._schema import _install, _releases
 from pgq_sql.cli import app
 
-# The package caches its commands and the statements of its releases.
+for name in (
+    "alembic.config",
+    "asyncpg",
+    "pgq_sql.alembic",
+    "psycopg2",
+    "pytest",  # multiprocessing imports the parent's main module in each child.
+    "sqlalchemy.dialects.postgresql",
+    "sqlalchemy.ext.asyncio",
+    "support.forked",
+):
+    import_module(name)
+
+# The package caches its commands, and `pgq sql` also makes it read and cache the releases.
 list(typer.main.get_group(app).commands.values())
-list(_install.script(_install.SCHEMA, _releases.BASE, _releases.path()[-1]))
+CliRunner().invoke(app, ["sql"], catch_exceptions=False)
 
 # Otherwise the garbage collector of each child would write to, and so copy, all inherited pages.
 gc.freeze()
