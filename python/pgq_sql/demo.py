@@ -1,5 +1,5 @@
 """The `pgq demo` command."""
 
-from .cli._demo import demo
+from .cli._commands.demo import demo
 
 __all__ = ["demo"]

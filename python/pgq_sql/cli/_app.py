@@ -1,7 +1,5 @@
 """Registers the commands and maps exceptions to exit codes."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys
@@ -9,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
 from keyword import iskeyword
-from typing import Annotated, Any, cast
+from typing import Annotated, Any, cast, get_args
 
 import psycopg
 import typer
@@ -17,56 +15,71 @@ from typer.core import TyperGroup
 
 from .._schema import _install
 from ..errors import PgqError
-from ._base import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
-from ._output import single_line
+from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
+from ._output.values import single_line
 
 COMMANDS = {
     name: (panel, module)
     for panel, module, names in (
-        ("Install", "_migrate", "migrate sql version"),
-        ("Install", "_access", "grant revoke"),
-        ("Inspect", "_inspect", "queues"),
-        ("Inspect", "_stats", "stats"),
-        ("Inspect", "_jobs", "jobs"),
-        ("Inspect", "_job", "job"),
-        ("Inspect", "_wait", "wait"),
-        ("Inspect", "_dead_list", "dead"),
-        ("Inspect", "_inspect", "blocked"),
-        ("Inspect", "_stats", "top"),
-        ("Inspect", "_monitor", "workers throughput"),
-        ("Inspect", "_topics", "subscriptions"),
-        ("Inspect", "_doctor", "doctor"),
-        ("Manage", "_queues", "create alter drop"),
-        ("Manage", "_enqueue", "enqueue"),
-        ("Manage", "_topics", "publish subscribe unsubscribe"),
-        ("Manage", "_dead", "redrive discard unblock"),
-        ("Manage", "_control", "cancel promote suspend resume-jobs"),
-        ("Manage", "_lifecycle", "restore dead-letter discard-done release-key"),
-        ("Manage", "_manage", "purge pause resume sweep"),
-        ("Manage", "_transfer", "export import"),
-        ("Run", "_worker", "worker"),
-        ("Run", "_outbox", "outbox"),
-        ("Run", "_web", "web"),
-        ("Run", "_demo", "demo"),
-        ("Manage", "_schedules", "schedules"),
-        ("Install", "_router", "router"),
+        ("Install", "install", "migrate sql version grant revoke"),
+        ("Install", "router", "router"),
+        ("Inspect", "settings", "queues"),
+        ("Inspect", "stats", "stats"),
+        ("Inspect", "listing", "jobs"),
+        ("Inspect", "job", "job wait"),
+        ("Inspect", "listing", "dead blocked"),
+        ("Inspect", "stats", "top workers throughput"),
+        ("Inspect", "topics", "subscriptions"),
+        ("Inspect", "doctor", "doctor"),
+        ("Manage", "settings", "create alter"),
+        ("Manage", "queues", "drop"),
+        ("Manage", "enqueue", "enqueue"),
+        ("Manage", "topics", "publish subscribe unsubscribe"),
+        ("Manage", "dead", "redrive discard unblock"),
+        ("Manage", "control", "cancel promote suspend resume-jobs"),
+        ("Manage", "control", "restore dead-letter discard-done release-key"),
+        ("Manage", "queues", "purge pause resume sweep"),
+        ("Manage", "transfer", "export import"),
+        ("Manage", "schedules", "schedules"),
+        ("Run", "worker", "worker outbox"),
+        ("Run", "web", "web"),
+        ("Run", "demo", "demo"),
     )
     for name in names.split()
 }
-"""The help panel and the module of each command, in the order of `pgq --help`."""
+"""The help panel of each command and its module in `_commands`, in the order of `pgq --help`."""
+
+_CONTEXT_SETTINGS = {"default_map": {"help": False}}
+"""Typer would import pydantic to validate None, its own default for `--help`."""
 
 
 @cache
 def _load(name: str, panel: str, module_name: str) -> Any:
     """Import a command: the module's `group` of subcommands, or else its function of that name."""
-    module = vars(import_module(f".{module_name}", __package__))
+    module = vars(import_module(f"._commands.{module_name}", __package__))
     parent = typer.Typer()
     if "group" in module:
         parent.add_typer(module["group"], name=name, rich_help_panel=panel)
-    else:
-        function = name.replace("-", "_") + "_" * iskeyword(name)
-        parent.command(name, rich_help_panel=panel)(module[function])
-    return typer.main.get_group(parent).commands[name]
+        return typer.main.get_group(parent).commands[name]
+    function = module[name.replace("-", "_") + "_" * iskeyword(name)]
+    parent.command(name, rich_help_panel=panel, context_settings=_CONTEXT_SETTINGS)(function)
+    loaded = typer.main.get_group(parent).commands[name]
+    for parameter in loaded.params:
+        _skip_validation_of_text(parameter, function.__annotations__[parameter.name])
+    return loaded
+
+
+def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
+    """Pass an optional text parameter on unchanged.
+
+    Recent versions of Typer, which have `get_runtime_param`, validate even the default of `--dsn`
+    with pydantic. A command such as `pgq stats` starts much faster without that import.
+    """
+    kind, declared = get_args(annotation)
+    is_text = kind in (str, str | None, list[str] | None)
+    has_checks = parameter.required or declared.parser or declared.callback
+    if is_text and not has_checks and hasattr(parameter, "get_runtime_param"):
+        parameter.process_value = lambda _context, value: value
 
 
 class _LazyCommands(Mapping[str, Any]):
@@ -84,12 +97,14 @@ class _LazyCommands(Mapping[str, Any]):
 
 class _LazyGroup(TyperGroup):
     def __init__(self, **settings: Any) -> None:
-        super().__init__(**settings | {"commands": _LazyCommands()})
+        settings["commands"] = _LazyCommands()
+        super().__init__(**settings)
 
 
 app = typer.Typer(
     name="pgq",
     cls=_LazyGroup,
+    context_settings=_CONTEXT_SETTINGS,
     invoke_without_command=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -98,7 +113,7 @@ app = typer.Typer(
 
 def _print_version_and_exit(requested: bool) -> None:
     if requested:
-        import_module("._migrate", __package__).version()
+        _LazyCommands()["version"].main([], standalone_mode=False)
         raise typer.Exit
 
 

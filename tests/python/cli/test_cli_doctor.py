@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, Finding
-from pgq_sql.cli import _doctor
+from pgq_sql.cli._commands import doctor as _doctor
 from pgq_sql.client._internal import Database
 from support.cli import UNREACHABLE, pgq
 from support.fixtures import dbname_of

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from pgq_sql import Client
-from pgq_sql.cli import _enqueue
+from pgq_sql.cli._commands import enqueue
 from support.cli import assert_usage_error, pgq, pgq_json
 
 
@@ -72,12 +72,13 @@ class TestEnqueue:
         assert job.run_at - job.enqueued_at == timedelta(days=1)
 
     def test_an_option_for_each_argument(self):
-        options = set(inspect.signature(_enqueue.enqueue).parameters)
+        options = set(inspect.signature(enqueue.enqueue).parameters)
         parameters = set(inspect.signature(Client.enqueue).parameters)
         # `options` passes arguments of later schema releases, and has no flag.
         assert parameters - options == {"self", "options", "conn"}
         assert options - parameters == {
-            *("many", "group_field", "dedup_field", "external_id_field", "dsn", "schema", "as_json")
+            *("many", "group_field", "dedup_field", "external_id_field"),
+            *("context", "dsn", "schema", "as_json"),
         }
 
     def test_from_stdin(self, database, client):
@@ -93,7 +94,7 @@ class TestEnqueue:
         assert rows == [(number,), (number,), ("9" * 5000,)]
 
     def test_many(self, database, client):
-        count = 2 * _enqueue.BATCH + 5
+        count = 2 * enqueue.BATCH + 5
         text = "".join(f"{number}\n\n" for number in range(count))
         result = pgq(database, "enqueue", "q", "--many", "-", "--priority", "4", text=text).out
         assert result == f"{count} jobs: 1 to {count}\n"
@@ -120,15 +121,15 @@ class TestEnqueue:
         assert result.code == 2
         assert "line 3" in result.err
         client.alter_queue("q", max_payload=100)
-        text = "1\n" * _enqueue.BATCH + f'"{"x" * 200}"\n'
+        text = "1\n" * enqueue.BATCH + f'"{"x" * 200}"\n'
         result = pgq(database, "enqueue", "q", "--many", "-", fails=True, text=text)
         assert (result.code, result.out) == (1, "")
-        assert f"line {_enqueue.BATCH + 1}:" in result.err
+        assert f"line {enqueue.BATCH + 1}:" in result.err
         assert result.err.count("\n") == 1
         assert client.list_jobs() == []
 
     def test_dedup_by_a_field(self, monkeypatch, database, client, tmp_path):
-        monkeypatch.setattr(_enqueue, "BATCH", 2)
+        monkeypatch.setattr(enqueue, "BATCH", 2)
         pgq(database, "enqueue", "q", '{"id": 1.50}', "--dedup-field", "id")
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n\n{"id": "a b"}\n{"id": 7, "n": 1}\n{"id": 1.50}\n')
@@ -137,7 +138,7 @@ class TestEnqueue:
         assert [job.dedup_key for job in client.list_jobs()] == ["1.50", "7", "a b"]
 
     def test_external_ids(self, monkeypatch, database, client, tmp_path):
-        monkeypatch.setattr(_enqueue, "BATCH", 2)
+        monkeypatch.setattr(enqueue, "BATCH", 2)
         state = ("--suspended", "--attempt", "2", "--last-error", "old")
         pgq(
             database,
@@ -167,7 +168,7 @@ class TestEnqueue:
         assert client.list_jobs() == []
 
     def test_groups(self, monkeypatch, database, client, tmp_path):
-        monkeypatch.setattr(_enqueue, "BATCH", 2)
+        monkeypatch.setattr(enqueue, "BATCH", 2)
         file = tmp_path / "jobs.ndjson"
         file.write_text('{"id": 7}\n{"id": "a"}\n{"id": 7}\n')
         for option in ("--group-field id", "--group-key g"):

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from pgq_sql.cli import _dead_list
+from pgq_sql.cli._commands import listing
 from support.cli import assert_usage_error, pgq, pgq_json
 
 
@@ -64,7 +64,7 @@ def test_dead_filters_and_reports_its_limits(database, client, monkeypatch):
         assert len(json.loads(done.out)) == 1
         assert "--all" in done.err
         assert len(pgq_json(database, "dead", "-n", "1", "--all", *flags)) == total
-    monkeypatch.setattr(_dead_list, "BOUND", 2)
+    monkeypatch.setattr(listing, "BOUND", 2)
     assert "latest 2 jobs" in pgq(database, "dead", "--by-error").err
     assert pgq(database, "dead", "--by-error", "--all").err == ""
     assert_usage_error("dead --by-error --worker me")

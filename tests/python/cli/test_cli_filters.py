@@ -5,7 +5,8 @@ import os
 
 import pytest
 
-from pgq_sql.cli import _bulk, _listing
+from pgq_sql.cli._commands import listing
+from pgq_sql.cli._operations import changes
 from support.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
 from support.terminal import on_a_terminal, read_until
 
@@ -13,8 +14,8 @@ from support.terminal import on_a_terminal, read_until
 @pytest.fixture
 def dsn(database, conn, monkeypatch):
     """A queue whose name is also a job id, with five scheduled jobs."""
-    monkeypatch.setattr(_bulk, "BATCH", 2)
-    monkeypatch.setattr(_listing, "PAGE", 2)
+    monkeypatch.setattr(changes, "BATCH", 2)
+    monkeypatch.setattr(listing, "PAGE", 2)
     conn.execute("set search_path = pgq_sql; select create_queue('1')")
     conn.execute("select enqueue('1', p, delay => '1 h') from unnest('{1,0,1,0,1}'::jsonb[]) p")
     return database

@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 import typer
 
-from pgq_sql.cli import _lines, _payloads
+from pgq_sql.cli._input import lines, payloads
 from support.cli import UNREACHABLE, pgq
 
 
@@ -18,9 +18,9 @@ def test_encodings_and_line_ends(monkeypatch, tmp_path):
     for encoding, mark, end, size in product(
         encodings, ("", "\ufeff"), ("\n", "\r\n", "\r"), (4, 5, 99)
     ):
-        monkeypatch.setattr(_lines, "CHUNK", size)
+        monkeypatch.setattr(lines, "CHUNK", size)
         file.write_bytes(f'{mark}"ë😀\u2028"{end} {end}{mark}2'.encode(encoding))
-        assert list(_lines.numbered_lines(str(file))) == [(1, '"ë😀\u2028"'), (3, "2")]
+        assert list(lines.numbered_lines(str(file))) == [(1, '"ë😀\u2028"'), (3, "2")]
 
 
 @pytest.mark.parametrize(
@@ -60,22 +60,22 @@ def test_unread_stdin(data, monkeypatch, capsys):
     os.close(writer)
     with os.fdopen(reader) as stdin:
         monkeypatch.setattr("sys.stdin", stdin)
-        assert _payloads.read_payload(None, lambda: 0).text == "{}"
+        assert payloads.read_payload(None, lambda: 0).text == "{}"
         assert stdin.read() == data
     assert ("stdin is read only" in capsys.readouterr().err) == bool(data)
 
 
-@pytest.mark.parametrize("read", [_payloads.read_lines, _payloads.read_payload])
+@pytest.mark.parametrize("read", [payloads.read_lines, payloads.read_payload])
 def test_reading_stops_at_the_limit(read, monkeypatch):
-    stream = io.BytesIO(b"1" * 2 * _lines.MAX_LENGTH)
+    stream = io.BytesIO(b"1" * 2 * lines.MAX_LENGTH)
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(stream))
     with pytest.raises(typer.BadParameter, match="too large"):
         read("-", lambda: 0)
-    assert stream.tell() <= _lines.MAX_LENGTH + 2 * _lines.CHUNK
+    assert stream.tell() <= lines.MAX_LENGTH + 2 * lines.CHUNK
 
 
 def test_max_payload_raises_the_limit(monkeypatch, database, client):
-    monkeypatch.setattr(_lines, "MAX_LENGTH", 10)
+    monkeypatch.setattr(lines, "MAX_LENGTH", 10)
     client.create_queue("small", max_payload=5)
     assert pgq(database, "enqueue", "q", "-", text="1" * 30).out == "job 1: inserted\n"
     result = pgq(database, "enqueue", "small", "--many", "-", text="1\n" + "1" * 30, fails=True)

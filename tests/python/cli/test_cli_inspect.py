@@ -13,7 +13,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client
-from pgq_sql.cli import _output, _stats
+from pgq_sql.cli._commands import stats
+from pgq_sql.cli._output import values
 from support import install_methods
 from support.cli import UNREACHABLE, pgq, pgq_json
 from support.install_methods import NEWEST
@@ -146,7 +147,7 @@ def test_job(database, client):
     assert state is not None
     assert [entry["error"] for entry in result.pop("errors")] == [state.last_error]
     assert result.pop("wait_reasons") == result.pop("external_ids") == []
-    assert result == _output.to_json(state)
+    assert result == values.to_json(state)
     assert result["last_error"] == "no such host\nsecond line"
     assert result["ended_at"].endswith("Z")
     assert result["visibility_timeout"] == 30
@@ -300,28 +301,28 @@ def test_top_refreshes_until_interrupted(database, client):
 
 
 def test_top_survives_a_connection_failure(monkeypatch):
-    before = [_stats.Stats("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True)]
+    before = [stats.Stats("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True)]
 
     def fail(error):
         def raise_it(_):
             raise error
 
-        monkeypatch.setattr(_stats, "all_stats", raise_it)
+        monkeypatch.setattr(stats, "all_stats", raise_it)
 
     fail(psycopg.OperationalError("connection refused"))
     client = None
-    found, warning = _stats._refresh(client, before)
+    found, warning = stats._refresh(client, before)
     assert found == before
     assert "connection refused" in warning
     fail(psycopg.errors.InsufficientPrivilege("no"))
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        _stats._refresh(client, before)
+        stats._refresh(client, before)
 
 
 def test_totals_row():
-    item = _stats.Stats("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
-    two = _stats.Stats("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False)
-    assert _stats._rows_with_total([item, two]) == [
+    item = stats.Stats("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
+    two = stats.Stats("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False)
+    assert stats._rows_with_total([item, two]) == [
         ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, "paused"],
         ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, "at least"],
         ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, "at least"],

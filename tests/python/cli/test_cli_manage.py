@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client, InvalidState
-from pgq_sql.cli import _dead
+from pgq_sql.cli._commands import dead as _dead
 from support.cli import assert_usage_error, pgq, pgq_json
 from support.terminal import on_a_terminal, read_until
 from support.workers import WAIT_TIMEOUT
@@ -73,9 +73,9 @@ def test_create(database, client):
         *("--max-running", "9", "--group-limit", "4", "--dead-group", "skip"),
     ]
     result = pgq(database, "create", "all", *options, "--dead-letter-queue", "new", "--json").out
-    assert json.loads(result) == {"queue": "all", "made": True}
+    assert json.loads(result) == {"queue": "all", "created": True, "made": True}
     result = pgq(database, "create", "all", "--json").out
-    assert json.loads(result) == {"queue": "all", "made": False}
+    assert json.loads(result) == {"queue": "all", "created": False, "made": False}
     queues = {item["queue"]: item for item in pgq_json(database, "queues")}
     names = ("max_attempts", "visibility_timeout", "keep_done", "dead_letter_queue")
     assert [queues["all"][name] for name in names] == [3, 120, 604800, "new"]
@@ -203,7 +203,7 @@ def test_redrive_letters(monkeypatch, database, client):
         (letter, "mails", None) for letter in letters
     ]
     output = pgq(database, "redrive", "--letters", "idle", "--dry-run").out.splitlines()
-    assert output[0].split(maxsplit=1) == ["letter", "would come back in"]
+    assert output[0].split(maxsplit=1) == ["letter", "target queue"]
     assert output[1].split() == [str(letters[0]), "mails"]
     (first,) = run("-n", "1")
     assert (first["ordinal"], first["letter_id"]) == (1, letters[0])

@@ -3,7 +3,8 @@
 import json
 from itertools import product
 
-from pgq_sql.cli import _listing, _output
+from pgq_sql.cli._commands import listing
+from pgq_sql.cli._output import values
 from support.cli import pgq
 
 
@@ -18,14 +19,14 @@ def test_numbers_keep_their_digits(database, client):
 
 def test_json_layout_matches_the_standard_library(capsys):
     for value in ([], [{"a": [1, 0.5, None, {}], "{\x7f\x9b\n": {"b": False}}, "", []]):
-        assert _output.format_json(value) == json.dumps(value)
-        _output.print_json(value)
-        _output.print_json_array(value)
+        assert values.format_json(value) == json.dumps(value)
+        values.print_json(value)
+        values.print_json_array(value)
         assert capsys.readouterr().out == 2 * (json.dumps(value, indent=2) + "\n")
 
 
 def test_listings_say_when_they_stop(database, client, monkeypatch, capsys):
-    monkeypatch.setattr(_listing, "PAGE", 2)
+    monkeypatch.setattr(listing, "PAGE", 2)
     ids = []
     for _ in range(5):
         ids.append(client.enqueue("q").job_id)

@@ -9,7 +9,8 @@ import pytest
 import typer
 from rich.console import Console
 
-from pgq_sql.cli import _base, _parsing, _tables
+from pgq_sql.cli._input import parsers
+from pgq_sql.cli._output import messages, tables
 from support.cli import UNREACHABLE, pgq
 
 
@@ -17,7 +18,7 @@ def test_a_narrow_terminal_keeps_the_numbers():
     row = (123456789, "a" * 50, datetime(2030, 1, 1, tzinfo=UTC), "b" * 80, timedelta(seconds=90))
     console = Console(file=io.StringIO(), width=60, force_terminal=True, color_system=None)
     for wrap in (False, True):
-        table = _tables.build_table(
+        table = tables.build_table(
             ("id", "queue", "due at", "payload", "age"), [row], 60, wrap=wrap
         )
         with console.capture() as capture:
@@ -33,7 +34,7 @@ def render(names, rows, width):
     console = Console(file=io.StringIO(), width=width, force_terminal=True, color_system=None)
     optional = ("worker", "attempt", "due at")
     with console.capture() as capture:
-        console.print(_tables.build_table(names, rows, width, optional=optional))
+        console.print(tables.build_table(names, rows, width, optional=optional))
     return capture.get()
 
 
@@ -68,12 +69,12 @@ def test_headings_wrap():
 
 
 def test_integers():
-    assert [_parsing.integer()(text) for text in ("7", "-3", 5)] == [7, -3, 5]
+    assert [parsers.integer()(text) for text in ("7", "-3", 5)] == [7, -3, 5]
     for text in ("", "x", "1.0", "1_0", "9" * 20, "٣"):
         with pytest.raises(typer.BadParameter, match="not an integer"):
-            _parsing.integer()(text)
+            parsers.integer()(text)
     with pytest.raises(typer.BadParameter, match="-1 is less than 0"):
-        _parsing.integer(0)("-1")
+        parsers.integer(0)("-1")
 
 
 def test_usage_messages():
@@ -110,4 +111,4 @@ def test_which_errors_mean_unreachable():
         (psycopg.errors.QueryCanceled("timeout"), False),
         (psycopg.errors.UniqueViolation("twice"), False),
     ):
-        assert _base.is_unreachable(error) == expected
+        assert messages.is_unreachable(error) == expected

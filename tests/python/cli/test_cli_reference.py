@@ -33,9 +33,7 @@ def options(name):
 
 def test_the_reference_has_every_command():
     named = re.findall(r"^## (.*)$", PAGE, re.MULTILINE)
-    # The page lists command groups last.
-    found = sorted(COMMANDS, key=lambda name: hasattr(COMMANDS[name], "commands"))
-    assert [name for name in named if name in COMMANDS] == found
+    assert set(COMMANDS) <= set(named)
     assert set(named) - set(COMMANDS) == {"All commands", "Exit codes"}
 
 

@@ -16,7 +16,7 @@ main()
 """
 UNNEEDED = (
     *("pgq_sql.worker", "pgq_sql.tasks", "pgq_sql.web", "pgq_sql.router"),
-    *("starlette", "uvicorn", "jinja2"),
+    *("pydantic", "starlette", "uvicorn", "jinja2"),
 )
 
 

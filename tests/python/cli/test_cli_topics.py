@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client
-from pgq_sql.cli import _topics
+from pgq_sql.cli._commands import topics
 from support.cli import pgq
 
 
@@ -76,7 +76,7 @@ def test_strict(database, client):
 
 @pytest.mark.parametrize("name", ["publish", "subscribe", "unsubscribe"])
 def test_an_option_for_each_argument(name):
-    options = set(inspect.signature(getattr(_topics, name)).parameters)
+    options = set(inspect.signature(getattr(topics, name)).parameters)
     parameters = set(inspect.signature(getattr(Client, name)).parameters)
     assert parameters - options <= {"self", "options", "conn"}
-    assert options - parameters == {"dsn", "schema", "as_json"}
+    assert options - parameters == {"context", "dsn", "schema", "as_json"}

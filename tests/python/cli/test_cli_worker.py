@@ -12,7 +12,7 @@ from dataclasses import asdict, replace
 import pytest
 
 from pgq_sql import Client, Report, Worker
-from pgq_sql.cli import _worker
+from pgq_sql.cli._commands import worker as _worker
 from support import cli, forked
 from support.install_methods import pgq
 from support.probes import probe

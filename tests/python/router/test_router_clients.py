@@ -13,8 +13,8 @@ from starlette.testclient import TestClient
 
 from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, Worker, router
 from pgq_sql._db._conninfo import with_address
-from pgq_sql.cli import _enqueue
-from pgq_sql.cli._demo import _work
+from pgq_sql.cli._commands import enqueue
+from pgq_sql.cli._commands.demo import _work
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.web import create_app
@@ -168,7 +168,7 @@ def test_commands(cluster, client):
 
 
 def test_commands_do_not_rely_on_rollback(cluster, client, monkeypatch):
-    monkeypatch.setattr(_enqueue, "BATCH", 1)
+    monkeypatch.setattr(enqueue, "BATCH", 1)
     lines = f"1\n{json.dumps('x' * 1001)}\n"
     assert "line 2" in pgq(cluster.dsn, "enqueue", "q1", "--many", "-", text=lines, fails=True).err
     assert client.queue_stats("q1").ready == 0

@@ -1,0 +1,146 @@
+"""The decorator that makes a function a command, and supplies what all commands share."""
+
+import inspect
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass
+from functools import cached_property, wraps
+from inspect import Parameter
+from typing import Annotated, Any, get_args
+
+import typer
+
+from .._schema._install import SCHEMA
+from ..client import Client
+from ._connection import open_client
+from ._input.options import OptionGroup
+from ._output.messages import FAILED
+from ._output.tables import Table
+from ._output.values import print_json
+
+COMMON_OPTIONS: dict[str, tuple[object, object]] = {
+    "dsn": (
+        Annotated[
+            str,
+            typer.Option(
+                envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables."
+            ),
+        ],
+        "",
+    ),
+    "schema": (Annotated[str, typer.Option(help="Schema in which pgq_sql is installed.")], SCHEMA),
+    "as_json": (
+        Annotated[bool, typer.Option("--json", help="Print the result as one JSON document.")],
+        False,
+    ),
+}
+"""The annotation and the default of each option that all commands have."""
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """A value for `--json`, and the lines and tables to print otherwise.
+
+    If `failed` is set, the command exits with 1 after it has printed the result.
+    """
+
+    value: object
+    text: str | Table | Iterable[str | Table]
+    failed: bool = False
+
+    def print(self, as_json: bool) -> None:
+        """Print the result to stdout."""
+        if as_json:
+            print_json(self.value)
+            return
+        for part in [self.text] if isinstance(self.text, str | Table) else self.text:
+            if isinstance(part, Table):
+                part.print()
+            else:
+                print(part)
+
+
+@dataclass
+class Invocation:
+    """One run of a command: its common options and its client."""
+
+    context: typer.Context
+    capability: str
+    cleanup: ExitStack
+    dsn: str
+    schema: str
+    as_json: bool
+
+    @cached_property
+    def client(self) -> Client:
+        """The client. It connects on first use, so a command can check its input before that."""
+        return self.cleanup.enter_context(self.connect())
+
+    def connect(self) -> AbstractContextManager[Client]:
+        """Open a separate client for the duration of a block."""
+        return open_client(self.dsn, self.schema, self.capability)
+
+    def is_given(self, name: str) -> bool:
+        """Return whether an option is on the command line, not from a default or a variable."""
+        source = self.context.get_parameter_source(name)
+        return source is not None and source.name == "COMMANDLINE"
+
+    def reject(self, condition: str, *names: str) -> None:
+        """Raise a usage error if one of the options is on the command line."""
+        for name in filter(self.is_given, names):
+            raise typer.BadParameter(f"--{name.replace('_', '-')} cannot be used {condition}")
+
+
+def command(
+    capability: str = "", **overrides: object
+) -> Callable[[Callable[..., Result | None]], Callable[..., None]]:
+    """Make a function a command that has the common options, and print the result that it returns.
+
+    The function's first parameter receives an `Invocation`. Typer reads the other parameters, after
+    each `OptionGroup` is replaced with its options. `capability` is the one that an error tells the
+    user to request. `overrides` gives a common option another annotation, or removes it with None.
+    """
+
+    def decorate(function: Callable[..., Result | None]) -> Callable[..., None]:
+        parameters = [_parameter("context", typer.Context, Parameter.empty)]
+        groups: dict[str, list[Parameter]] = {}
+        for own in list(inspect.signature(function, eval_str=True).parameters.values())[1:]:
+            if isinstance(group := own.annotation.__metadata__[0], OptionGroup):
+                groups[own.name] = [_optional(*option) for option in group.options.items()]
+                parameters += groups[own.name]
+            else:
+                parameters.append(own.replace(kind=Parameter.KEYWORD_ONLY))
+        for name, (annotation, default) in COMMON_OPTIONS.items():
+            if annotation := overrides.get(name, annotation):
+                parameters.append(_parameter(name, annotation, default))
+
+        @wraps(function)
+        def run(context: typer.Context, **values: Any) -> None:
+            common = {name: values.pop(name, one[1]) for name, one in COMMON_OPTIONS.items()}
+            for name, options in groups.items():
+                values[name] = {
+                    option.name: value
+                    for option in options
+                    if (value := values.pop(option.name)) is not option.default
+                }
+            with ExitStack() as cleanup:
+                result = function(Invocation(context, capability, cleanup, **common), **values)
+            if result is not None:
+                result.print(common["as_json"])
+                if result.failed:
+                    raise typer.Exit(FAILED)
+
+        vars(run)["__signature__"] = inspect.Signature(parameters)
+        run.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
+        return run
+
+    return decorate
+
+
+def _parameter(name: str, annotation: object, default: object) -> Parameter:
+    return Parameter(name, Parameter.KEYWORD_ONLY, annotation=annotation, default=default)
+
+
+def _optional(name: str, annotation: object) -> Parameter:
+    """Return an option of a group. Its default is False if it is a plain flag, and else None."""
+    return _parameter(name, annotation, False if get_args(annotation)[0] is bool else None)

@@ -1,0 +1,1 @@
+"""The commands. `_app` imports one of these modules for each run, and none imports another."""

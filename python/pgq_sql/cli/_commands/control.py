@@ -1,0 +1,133 @@
+"""Commands that change live and finished jobs, and release dedup keys."""
+
+from collections.abc import Mapping
+from typing import Annotated
+
+import typer
+
+from ...filters import JobFilter
+from ...words import JobAction
+from .._command import Invocation, Result, command
+from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
+from .._input.options import DryRun, Queue, Yes, id_argument
+from .._operations.changes import SUCCESS, call_for_each, change_matching
+from .._output.tables import Table
+
+JobIds = Annotated[list[int], id_argument("Job ids.")]
+OptionalIds = Annotated[list[int] | None, id_argument("Job ids.")]
+Cascade = Annotated[bool, typer.Option("--cascade", help="Also cancel their descendants.")]
+
+NO_CHANGE_NEEDED = {
+    "promote": ("ready", "running"),
+    "resume": ("ready", "running", "scheduled", "waiting"),
+}
+"""The states that count as success although the action did not change the job."""
+
+
+@command("admin")
+def cancel(
+    ctx: Invocation,
+    job_ids: OptionalIds = None,
+    *,
+    job_filter: Filter,
+    cascade: Cascade = False,
+    yes: Yes = False,
+    dry_run: DryRun = False,
+) -> Result:
+    """Cancel live jobs, including running ones. Exit with 1 if any is not cancelled."""
+    return _change(ctx, "cancel", job_ids, job_filter, dry_run, cascade=cascade, yes=yes)
+
+
+@command("admin")
+def promote(
+    ctx: Invocation,
+    job_ids: OptionalIds = None,
+    *,
+    job_filter: FilterWithoutState,
+    dry_run: DryRun = False,
+) -> Result:
+    """Make scheduled or retrying jobs due now. Exit with 1 if any cannot run."""
+    return _change(ctx, "promote", job_ids, job_filter, dry_run)
+
+
+@command("admin")
+def suspend(
+    ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
+) -> Result:
+    """Keep jobs from being claimed until resume-jobs. Exit with 1 if any is not suspended."""
+    return _change(ctx, "suspend", job_ids, job_filter, dry_run)
+
+
+@command("admin")
+def resume_jobs(
+    ctx: Invocation,
+    job_ids: OptionalIds = None,
+    *,
+    job_filter: FilterWithoutState,
+    dry_run: DryRun = False,
+) -> Result:
+    """Resume suspended jobs. Exit with 1 if any does not exist."""
+    return _change(ctx, "resume", job_ids, job_filter, dry_run)
+
+
+def _change(
+    ctx: Invocation,
+    action: JobAction,
+    job_ids: list[int] | None,
+    job_filter: JobFilter,
+    dry_run: bool,
+    *,
+    cascade: bool = False,
+    yes: bool = True,
+) -> Result:
+    check_selection({"ids": job_ids, A_FILTER: job_filter}, {"--dry-run": dry_run})
+    if not job_ids:
+        return change_matching(
+            ctx, action, job_filter, dry_run=dry_run, cascade=cascade, confirmed=yes
+        )
+    results = call_for_each(ctx.client, action, job_ids, **({"cascade": True} if cascade else {}))
+    return _outcomes(results, SUCCESS[action], *NO_CHANGE_NEEDED.get(action, ()))
+
+
+def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
+    """Report the outcome for each job. The command fails if any outcome is not a success."""
+    return Result(
+        [{"job_id": job_id, "outcome": outcome} for job_id, outcome in results.items()],
+        Table(("id", "outcome"), results.items()),
+        failed=any(outcome not in successes for outcome in results.values()),
+    )
+
+
+@command("admin")
+def restore(ctx: Invocation, job_ids: JobIds) -> Result:
+    """Return cancelled jobs from history to their queues. Exit with 1 if any is not restored."""
+    return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
+
+
+@command("admin")
+def dead_letter(
+    ctx: Invocation,
+    job_ids: JobIds,
+    error: Annotated[str, typer.Option("--error", help="Error text to record.")] = "failed",
+) -> Result:
+    """Dead-letter jobs that are not running. Exit with 1 if any is running or not live."""
+    return _outcomes(call_for_each(ctx.client, "dead_letter_job", job_ids, error=error), "dead")
+
+
+@command("admin")
+def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
+    """Permanently delete done or cancelled jobs. Exit with 1 if any is not in history."""
+    return _outcomes(call_for_each(ctx.client, "discard_done", job_ids), "discarded")
+
+
+@command("admin")
+def release_key(
+    ctx: Invocation,
+    queue: Queue,
+    key: Annotated[str, typer.Argument(metavar="KEY", help="The dedup key.")],
+) -> Result:
+    """Free a dedup key for the next enqueue. Exit with 1 if it was not held."""
+    released = ctx.client.release_dedup_key(queue, key)
+    text = "key released" if released else "the key is not held"
+    value = {"queue": queue, "dedup_key": key, "released": released}
+    return Result(value, text, failed=not released)

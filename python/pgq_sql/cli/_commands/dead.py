@@ -1,0 +1,149 @@
+"""Commands that redrive, discard and skip dead jobs."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Annotated, TypeVar
+
+import typer
+
+from ...client import Client
+from ...client._internal import database_of
+from ...models import Letter, Outcome
+from ...words import State
+from .._command import Invocation, Result, command
+from .._input.filters import A_FILTER, FilterWithoutState, check_selection
+from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
+from .._operations import compatibility
+from .._operations.changes import change_matching
+from .._output.messages import note_dead_letters, progress
+from .._output.tables import Table
+from .._output.values import pluralize
+
+Item = TypeVar("Item", Outcome, Letter)
+
+BATCH = 10_000
+"""The number of jobs to redrive per statement, so that progress can be shown.
+
+Smaller batches are slower: each statement scans past the rows that earlier statements of the same
+transaction deleted.
+"""
+
+Limit = Annotated[
+    int | None,
+    integer_option("Maximum number of jobs, oldest first. Default: all.", "-n", minimum=0),
+]
+DeadIds = Annotated[list[int] | None, id_argument("Ids of dead jobs.")]
+
+
+@command("admin")
+def redrive(
+    ctx: Invocation,
+    dead_ids: DeadIds = None,
+    *,
+    job_filter: FilterWithoutState,
+    letters: Annotated[
+        str | None,
+        typer.Option(help="Replay this dead-letter queue into the jobs' original queues."),
+    ] = None,
+    n: Limit = None,
+    dry_run: DryRun = False,
+) -> Result:
+    """Requeue dead jobs and reset their attempts."""
+    check_selection(
+        {"ids": dead_ids, "--letters": letters, A_FILTER: job_filter}, {"-n": n is not None}
+    )
+    if letters is not None:
+        return _replay(ctx, letters, n, dry_run)
+    client, queue = ctx.client, job_filter.get("queue")
+    if job_filter:
+        hint = "To replay that queue: pgq redrive --letters"
+        note_dead_letters(compatibility.dead_letters(client), queue, hint)
+    if job_filter.keys() - {"queue"}:
+        return change_matching(ctx, "redrive", job_filter, dry_run=dry_run, n=n)
+    if dead_ids or dry_run:
+        results = client.redrive(dead_ids or None, queue=queue, n=n, dry_run=dry_run)
+    else:
+        step = partial(client.redrive, queue=queue)
+        results = _in_batches(ctx, "redriven", _count(client, queue, "dead", n), step)
+    rows = ((item.job_id, ("would be " if dry_run else "") + item.outcome) for item in results)
+    return Result(results, Table(("id", "outcome"), rows, if_empty="no dead jobs"))
+
+
+def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:
+    step = partial(ctx.client.redrive_queue, letters)
+    if dry_run:
+        results = step(n, dry_run=True)
+    else:
+        results = _in_batches(ctx, "replayed", _count(ctx.client, letters, "ready", n), step)
+    names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
+    rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
+    return Result(results, Table(names, rows, if_empty="no dead letters"))
+
+
+@command("admin")
+def discard(
+    ctx: Invocation,
+    dead_ids: DeadIds = None,
+    *,
+    job_filter: FilterWithoutState,
+    n: Limit = None,
+    yes: Yes = False,
+    dry_run: DryRun = False,
+) -> Result:
+    """Permanently delete dead jobs."""
+    check_selection(
+        {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
+    )
+    queue = job_filter.get("queue")
+    in_batches = dry_run or job_filter.keys() - {"queue"}
+    if queue is not None and not in_batches:
+        which = "all dead jobs" if n is None else f"the first {n} dead jobs"
+        confirm(f"Permanently delete {which} of {queue}?", yes=yes)
+    if job_filter:
+        note_dead_letters(compatibility.dead_letters(ctx.client), queue)
+    if in_batches:
+        return change_matching(ctx, "discard", job_filter, dry_run=dry_run, n=n, confirmed=yes)
+    count = ctx.client.discard_dead(dead_ids or None, queue=queue, n=n)
+    return Result({"discarded": count}, f"{pluralize(count, 'dead job')} discarded")
+
+
+def _count(client: Client, queue: str | None, state: State, n: int | None) -> int:
+    """Return the number of matching jobs, capped at `n`."""
+    results = client.count_jobs(queue=queue, state=state)
+    count = sum(item.count for item in results)
+    return count if n is None else min(count, n)
+
+
+def _in_batches(
+    ctx: Invocation, label: str, total: int, step: Callable[..., list[Item]]
+) -> list[Item]:
+    """Call `step(n=…, conn=…)` until `total` jobs are processed, all in one transaction."""
+    results: list[Item] = []
+    # A router commits each call, so only a single call is atomic.
+    limit = total if total > BATCH and ctx.client.is_router() else BATCH
+    with (
+        progress(label, total, quiet=ctx.as_json) as show,
+        database_of(ctx.client).transaction() as conn,
+    ):
+        while len(results) < total:
+            size = min(total - len(results), limit)
+            batch = step(n=size, conn=conn)
+            results += batch
+            show(len(results))
+            if len(batch) < size:
+                break
+    return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
+
+
+@command("admin")
+def unblock(
+    ctx: Invocation,
+    queue: Queue,
+    group: Annotated[str, typer.Argument(metavar="GROUP", help="Key of the blocked group.")],
+) -> Result:
+    """Let a blocked group continue without its dead jobs. Exit with 1 if it was not blocked."""
+    count = ctx.client.unblock_group(queue, group)
+    unblocked = f"group unblocked, skipping {pluralize(count, 'dead job')}"
+    text = unblocked if count else "the group is not blocked"
+    return Result({"queue": queue, "group_key": group, "unblocked": count}, text, failed=not count)

@@ -1,0 +1,131 @@
+"""Continuous traffic for `pgq demo --web`: the jobs of a simulated shop."""
+
+import logging
+import math
+import random
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from datetime import timedelta
+from functools import partial
+from itertools import count
+from typing import Any
+
+import psycopg
+
+from ....client import Client
+from ....errors import JobNotFound, PgqError
+from ....worker import RunningJob, Worker
+
+SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
+MAILS, WEBHOOKS, IMAGES, REPORTS = "demo-mails", "demo-webhooks", "demo-images", "demo-reports"
+QUEUES: dict[str, dict[str, Any]] = {
+    MAILS: {"rate_limit": 8, "rate_interval": SECOND},
+    WEBHOOKS: {"max_attempts": 2, "retry_delay": 2 * SECOND},
+    IMAGES: {"max_running": 2},
+    REPORTS: {},
+}
+SCHEDULES: dict[str, dict[str, Any]] = {
+    "demo-digest": {"queue": MAILS, "every": 30 * SECOND, "payload": {"template": "digest"}},
+    "demo-nightly": {"queue": REPORTS, "cron": "30 2 * * *", "timezone": "Europe/Berlin"},
+}
+PLACEMENT = {WEBHOOKS: 1, IMAGES: 2}
+"""With --cluster. Mails depend on reports, so both stay on shard 0."""
+CUSTOMERS = ("ada", "alan", "barbara", "donald", "edsger", "grace")
+
+_random = random.SystemRandom()
+
+
+@contextmanager
+def traffic(client: Client, concurrency: int, *, keep: bool) -> Iterator[None]:
+    """Run a producer and its workers. Afterwards, drop their queues unless `keep` is set."""
+    # The dashboard shows the simulated failures, so the terminal does not.
+    logging.getLogger("pgq_sql.worker").addHandler(logging.NullHandler())
+    with ExitStack() as created, ExitStack() as running:
+        for queue, settings in QUEUES.items():
+            if not client.create_queue(queue, keep_done=HOUR, keep_dead=HOUR, **settings):
+                raise PgqError(f'queue "{queue}" already exists: run the demo in another database')
+            created.callback(client.drop_queue, queue, force=True)
+        for name, schedule in SCHEDULES.items():
+            client.schedule(name, **schedule)
+            created.callback(client.unschedule, name)
+        client.pause_queue(REPORTS)
+        if keep:
+            created.pop_all()
+
+        executor = running.enter_context(ThreadPoolExecutor(1 + len(QUEUES), "pgq-demo"))
+        workers: dict[str, dict[str, Callable[[RunningJob], object]]] = {
+            "demo-delivery": {MAILS: send_mail, WEBHOOKS: call_webhook},
+            "demo-rendering": {
+                queue: partial(render, running.enter_context(client.shard_client(queue)))
+                for queue in (IMAGES, REPORTS)
+            },
+        }
+        if client.is_router():
+            workers = {name: {name: one} for each in workers.values() for name, one in each.items()}
+        for label, handlers in workers.items():
+            worker = Worker(
+                client, handlers, concurrency=concurrency, worker=label, find_shard=True
+            )
+            running.callback(executor.submit(worker.run).result)
+            running.callback(worker.stop)
+        stopped = threading.Event()
+        running.callback(executor.submit(_produce, client, stopped).result)
+        running.callback(stopped.set)
+        yield
+
+
+def _produce(client: Client, stopped: threading.Event) -> None:
+    for order in count(1000):
+        with suppress(psycopg.OperationalError):  # the dashboard reports an outage
+            _place_order(client, order)
+        # The peaks exceed the rate limit of the mails, so a backlog forms and drains.
+        if stopped.wait(1 / (6 + 4 * math.sin(time.monotonic() / 45))):
+            return
+
+
+def _place_order(client: Client, order: int) -> None:
+    customer = _random.choice(CUSTOMERS)
+    mail = {"to": f"{customer}@example.com", "order": order}
+    client.enqueue(MAILS, mail | {"template": "receipt"})
+    if order % 4 == 0:
+        client.enqueue(WEBHOOKS, {"event": "order.paid", "order": order}, group_key=customer)
+    if order % 40 == 0:
+        client.enqueue(MAILS, mail | {"template": "review"}, delay=600 * SECOND)
+        client.enqueue_tree(
+            {
+                "queue": IMAGES,
+                "payload": {"album": order},
+                "children": [{"queue": IMAGES, "payload": {"width": n}} for n in (160, 640, 1280)],
+            }
+        )
+    if order % 200 == 0:
+        invoice = client.enqueue(REPORTS, {"invoice": order}).job_id
+        with suppress(JobNotFound):  # the invoice is already done
+            client.enqueue(MAILS, mail | {"template": "invoice"}, depends_on=[invoice])
+
+
+def send_mail(job: RunningJob) -> object:
+    """Simulate a fast job."""
+    time.sleep(_random.uniform(0.02, 0.2))
+    return {"message_id": f"<{job.job_id}@example.com>"}
+
+
+def call_webhook(job: RunningJob) -> object:
+    """Simulate a job that fails at random, so that a redriven job usually succeeds."""
+    time.sleep(_random.uniform(0.05, 0.4))
+    if _random.random() < 0.2:
+        raise ConnectionError("hooks.example.com returned 502 Bad Gateway")
+    if _random.random() < 0.15:
+        raise TimeoutError("hooks.example.com did not respond")
+    return {"status": 200, "attempt": job.attempt}
+
+
+def render(client: Client, job: RunningJob) -> object:
+    """Simulate a slow job that reports its progress."""
+    for percent in range(0, 100, 20):
+        client.heartbeat(job.job_id, job.token, progress={"percent": percent})
+        time.sleep(_random.uniform(0.2, 0.6))
+    return {"bytes": _random.randrange(20_000, 900_000)}

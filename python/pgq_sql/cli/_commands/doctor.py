@@ -1,0 +1,93 @@
+"""`pgq doctor`: the database's health checks, plus those that need a client."""
+
+import secrets
+import time
+from collections.abc import Iterator
+from operator import attrgetter
+
+import psycopg
+from psycopg import sql
+
+from ..._schema import _install
+from ...client import Client
+from ...client._internal import database_of
+from ...errors import VersionMismatch
+from ...models import Finding
+from ...worker._internal import PROBE_CHANNEL, TIMINGS
+from .._command import Invocation, Result, command
+from .._output.messages import is_unreachable
+from .._output.tables import Table
+
+MAX_CLOCK_SKEW = 2.0
+"""The largest clock difference that is not reported, in seconds."""
+CLOCK_SAMPLES = 3
+PROBE_TIMEOUT = TIMINGS.probe_timeout
+
+
+@command("observer")
+def doctor(ctx: Invocation) -> Result:
+    """Run health checks and suggest fixes. Exit with 1 if a finding is an error."""
+    try:
+        findings = [*ctx.client.doctor(), *_check_clocks(ctx.client)]
+        if not ctx.client.is_router():  # workers listen on their shards
+            findings += _check_notifications(ctx.client)
+    except VersionMismatch as error:
+        findings = [Finding("error", "does not fit", "schema", str(error), error.hint or "")]
+    names = ("severity", "finding", "subject", "detail", "hint")
+    table = Table(names, map(attrgetter(*names), findings), wrap=True)
+    text = table if findings else "no problems found in the schema, notifications or clocks"
+    return Result(findings, text, failed=any(item.severity == "error" for item in findings))
+
+
+def _check_clocks(client: Client) -> Iterator[Finding]:
+    offset, margin = min(
+        (_clock_offset(client) for _ in range(CLOCK_SAMPLES)), key=lambda sample: sample[1]
+    )
+    if abs(offset) - margin > MAX_CLOCK_SKEW:
+        direction = "behind" if offset > 0 else "ahead of"
+        yield Finding(
+            "warning",
+            "clocks differ",
+            "this machine",
+            f"its clock is {abs(offset):.1f} s {direction} the database's",
+            "Synchronize the clocks: clients compute run_at, but the database compares it.",
+        )
+
+
+def _clock_offset(client: Client) -> tuple[float, float]:
+    """Return how far the database clock is ahead, and the margin of error, in seconds."""
+    local_time, before = time.time(), time.monotonic()
+    ((server_time,),) = database_of(client).query(
+        "select extract(epoch from clock_timestamp())::float8"
+    )
+    half = (time.monotonic() - before) / 2
+    return server_time - local_time - half, half
+
+
+def _check_notifications(client: Client) -> Iterator[Finding]:
+    """Check that a listening connection receives a notification sent from another one."""
+    channel, token = sql.Identifier(PROBE_CHANNEL), secrets.token_hex(8)
+    try:
+        with database_of(client).connect() as listener:
+            listener.execute(sql.SQL("listen {}").format(channel))
+            database_of(client).query(f"select pg_notify('{PROBE_CHANNEL}', '{token}')")
+            # Workers and concurrent runs of doctor use the same channel.
+            received = any(
+                item.payload == token for item in listener.notifies(timeout=PROBE_TIMEOUT)
+            )
+            # Behind a pooler, the server session outlives this connection.
+            listener.execute(sql.SQL("unlisten {}").format(channel))
+            if received:
+                return
+            detail = "a test notification was not received, probably because of a pooler"
+    except psycopg.Error as error:
+        if is_unreachable(error):
+            raise
+        detail = f"LISTEN failed: {_install.with_hint(error)}"
+    yield Finding(
+        "warning",
+        "no notifications",
+        "LISTEN",
+        detail,
+        "Workers will only poll. Set --listener-dsn to a direct connection to the server.",
+    )

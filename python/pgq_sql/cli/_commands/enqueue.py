@@ -1,0 +1,137 @@
+"""`pgq enqueue`."""
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Annotated, Any
+
+import typer
+
+from ...client._internal import database_of
+from ...errors import PgqError
+from ...models import Outcome
+from .._command import Invocation, Result, command
+from .._input.job_options import EnqueueOptions
+from .._input.options import Payload, Queue
+from .._input.parsers import Raw
+from .._input.payloads import field_values, payload_limit, read_lines, read_payload
+from .._output.messages import progress
+from .._output.values import pluralize
+
+BATCH = 1000
+"""The number of jobs per statement with `--many`."""
+
+ARRAYS = {
+    "priority": "priorities",
+    "delay": "delays",
+    "run_at": "run_ats",
+    "headers": "headers",
+    "group_key": "group_keys",
+    "dedup_key": "dedup_keys",
+}
+"""The options that `enqueue_many` takes as arrays, with the name of each array."""
+
+
+@command("producer")
+def enqueue(
+    ctx: Invocation,
+    queue: Queue,
+    payload: Payload = None,
+    *,
+    many: Annotated[
+        str | None,
+        typer.Option(
+            "--many",
+            metavar="FILE",
+            help="Enqueue a job for each line of JSON in FILE (- for stdin), in one transaction.",
+        ),
+    ] = None,
+    options: EnqueueOptions,
+    group_field: Annotated[
+        str | None, typer.Option(help="Use this payload field as the group key.")
+    ] = None,
+    dedup_field: Annotated[
+        str | None, typer.Option(help="Use this payload field as the deduplication key.")
+    ] = None,
+    external_id_field: Annotated[
+        str | None, typer.Option(help="Use this payload field as the external id.")
+    ] = None,
+) -> Result:
+    """Add a job to a queue, or several jobs with --many."""
+    if many is not None and payload is not None:
+        raise typer.BadParameter("cannot be combined with --many", param_hint="PAYLOAD")
+    if "dedup_key" in options and (many is not None or dedup_field is not None):
+        raise typer.BadParameter(
+            "cannot be combined with --many or --dedup-field", param_hint="--dedup-key"
+        )
+    if "external_id" in options and (many is not None or external_id_field is not None):
+        raise typer.BadParameter(
+            "cannot be combined with --many or --external-id-field", param_hint="--external-id"
+        )
+    if "group_key" in options and group_field is not None:
+        raise typer.BadParameter("cannot be combined with --group-field", param_hint="--group-key")
+    limit = payload_limit(ctx.connect, queue)
+    given = {"PAYLOAD": read_payload(payload, limit)} if many is None else read_lines(many, limit)
+    per_job = {
+        name: field_values(given, field, flag)
+        for name, field, flag in (
+            ("dedup_key", dedup_field, "--dedup-field"),
+            ("group_key", group_field, "--group-field"),
+            ("external_id", external_id_field, "--external-id-field"),
+        )
+        if field is not None
+    }
+    if many is not None:
+        results = _enqueue_batches(ctx, queue, given, per_job, options)
+        return Result(results, _summary(results))
+    options |= {name: values[0] for name, values in per_job.items()}
+    job = ctx.client.enqueue(queue, given["PAYLOAD"], **options)
+    return Result(job, f"job {job.job_id}: {job.outcome}")
+
+
+def _enqueue_batches(
+    ctx: Invocation,
+    queue: str,
+    given: Mapping[str, Raw],
+    per_job: Mapping[str, list[str]],
+    options: Mapping[str, Any],
+) -> list[Outcome]:
+    """Enqueue the jobs in batches, all in one transaction."""
+    client, count = ctx.client, len(given)
+    common = {name: value for name, value in options.items() if name not in ARRAYS}
+    arrays: dict[str, Any] = {"payloads": list(given.values())}
+    arrays |= {ARRAYS[name]: [value] * count for name, value in options.items() if name in ARRAYS}
+    for name, values in per_job.items():
+        if name in ARRAYS:
+            arrays[ARRAYS[name]] = values
+        else:
+            arrays["items"] = [{name: value} for value in values]
+    # A router commits each call, so only a single call is atomic.
+    size = count if count > BATCH and client.is_router() else BATCH
+    results: list[Outcome] = []
+    with (
+        progress("enqueued", count, quiet=ctx.as_json) as show,
+        database_of(client).transaction() as conn,
+    ):
+        for first in range(0, count, size):
+            batch = {name: values[first : first + size] for name, values in arrays.items()}
+            try:
+                results += client.enqueue_many(queue, conn=conn, **batch, **common)
+            except PgqError as error:
+                # The server numbers the items of each batch from 1. Name the input line instead.
+                if item := re.fullmatch(r"item (\d+)(.*)", error.detail or "", re.DOTALL):
+                    error.detail = list(given)[first + int(item[1]) - 1] + item[2]
+                    error.hint = error.hint and error.hint.replace("element of items", "line")
+                raise
+            show(len(results))
+    return [replace(job, ordinal=number) for number, job in enumerate(results, 1)]
+
+
+def _summary(results: Sequence[Outcome]) -> str:
+    line = pluralize(len(results), "job")
+    if results:
+        low, high = min(job.job_id for job in results), max(job.job_id for job in results)
+        line += f": {low}" if low == high else f": {low} to {high}"
+    outcomes = Counter(job.outcome for job in results if job.outcome != "inserted")
+    return line + "".join(f", {count} {outcome}" for outcome, count in outcomes.items())

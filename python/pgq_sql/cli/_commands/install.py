@@ -1,0 +1,143 @@
+"""Commands that install the schema, report versions, and grant and revoke capabilities."""
+
+from importlib import metadata
+from typing import Annotated
+
+import typer
+
+from ..._schema import _install
+from ..._schema._releases import BASE, path
+from ..._schema._storage import Storage
+from ...client import Client
+from ...client._internal import database_of
+from ...errors import VersionMismatch
+from .._command import Invocation, Result, command
+from .._connection import OWNER, connection_hint
+from .._input.options import Capabilities, Role
+from .._operations.changes import capabilities_changed
+from .._output.messages import FAILED, fail
+from .._output.values import escape, use_utf8
+
+Start = Annotated[str, typer.Option("--from", help="The installed release.")]
+End = Annotated[
+    str, typer.Option("--to", help="Target: a release such as 0001, head (latest) or base (none).")
+]
+Check = Annotated[
+    bool, typer.Option("--check", help="Change nothing. Exit with 1 if a migration is needed.")
+]
+Downgrade = Annotated[
+    bool,
+    typer.Option("--downgrade", help="Allow a downgrade, which loses data. base drops the schema."),
+]
+Shard = Annotated[
+    int | None,
+    typer.Option(
+        "--shard", min=0, max=127, help="The shard number, which sets the range of job ids."
+    ),
+]
+Unlogged = Annotated[
+    bool,
+    typer.Option("--unlogged", help="Use unlogged tables. A crash or failover deletes all jobs."),
+]
+
+
+@command()
+def migrate(
+    ctx: Invocation,
+    to: End = _install.HEAD,
+    check: Check = False,
+    downgrade: Downgrade = False,
+    shard: Shard = None,
+    unlogged: Unlogged = False,
+) -> Result | None:
+    """Install, upgrade or repair the schema, in one transaction."""
+    if downgrade and to == _install.HEAD:
+        raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
+    options = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
+    if check and options:
+        raise typer.BadParameter("--check cannot be combined with --shard or --unlogged")
+    if check:
+        _check(ctx, _install.resolve(to))
+        return None
+    with connection_hint(ctx.dsn):
+        change = _install.migrate(
+            ctx.dsn, to=to, schema=ctx.schema, downgrade=downgrade, shard=shard, unlogged=unlogged
+        )
+    if change.start == change.end:
+        repairs = ["repaired its privileges and records"] if change.repaired else []
+        text = f"is at {change.end}: {', '.join(options + repairs) or 'nothing to do'}"
+    else:
+        text = f"went from {change.start} to {change.end}"
+        text += f": {', '.join(options)}" if options else ""
+    repaired = {"repaired": True} if change.repaired else {}
+    return Result(
+        {"schema": ctx.schema, "start": change.start, "end": change.end, **repaired},
+        f'schema "{escape(ctx.schema)}" {text}',
+    )
+
+
+def _check(ctx: Invocation, target: str) -> None:
+    def report(release: str) -> None:
+        text = f'schema "{escape(ctx.schema)}" is at {release}'
+        Result({"schema": ctx.schema, "start": release, "end": target}, text).print(ctx.as_json)
+
+    with connection_hint(ctx.dsn), _install.connect(ctx.dsn) as conn:
+        try:
+            state = _install.status(conn, ctx.schema)
+        except VersionMismatch:
+            report(_install.installed(conn, ctx.schema))
+            raise
+    report(state.release)
+    if state.release != target and state.release in path():
+        fail(f"the schema is not at {target}. Run: pgq migrate", FAILED)
+    if state.damaged:
+        fail(
+            "the schema's privileges or installation records need repair. Run: pgq migrate", FAILED
+        )
+
+
+@command(dsn=None)
+def sql(
+    ctx: Invocation,
+    start: Start = BASE,
+    to: End = _install.HEAD,
+    shard: Shard = None,
+    unlogged: Unlogged = False,
+) -> Result:
+    """Print the SQL script that migrate would run."""
+    first, last = _install.resolve(start), _install.resolve(to)
+    statements = _install.script(ctx.schema, first, last, Storage(shard, unlogged))
+    script = ["begin;", _install.READ_COMMITTED, *statements, "commit;"]
+    use_utf8()  # the locale may not cover the schema's name
+    return Result(
+        {"schema": ctx.schema, "start": first, "end": last, "statements": script},
+        "\n\n".join(["-- One transaction. With psql: psql -v ON_ERROR_STOP=1 -f FILE", *script]),
+    )
+
+
+@command(dsn=None, schema=None)
+def version(_: Invocation) -> Result:
+    """Print the package version and the latest schema release that it includes."""
+    package, release = metadata.version("pgq_sql"), _install.resolve(_install.HEAD)
+    text = f"pgq_sql {package}, schema release {release}"
+    return Result({"package": package, "schema_release": release}, text)
+
+
+@command(OWNER)
+def grant(ctx: Invocation, role: Role, capabilities: Capabilities) -> Result:
+    """Grant capabilities to a role. Only the schema's owner can do this."""
+    _change_access(ctx.client, "grant_access", role, capabilities)
+    return capabilities_changed(role, "granted", capabilities)
+
+
+@command(OWNER)
+def revoke(ctx: Invocation, role: Role, capabilities: Capabilities) -> Result:
+    """Revoke capabilities from a role. Only the schema's owner can do this."""
+    _change_access(ctx.client, "revoke_access", role, capabilities)
+    return capabilities_changed(role, "revoked", capabilities)
+
+
+def _change_access(client: Client, method: str, role: str, capabilities: list[str]) -> None:
+    with database_of(client).transaction() as conn:
+        for capability in capabilities:
+            getattr(client, method)(role, capability, conn=conn)

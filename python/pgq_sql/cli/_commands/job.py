@@ -1,0 +1,104 @@
+"""Commands that show one job or wait for it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import fields
+from datetime import timedelta
+from itertools import chain
+from typing import Annotated
+
+from ..._task_names import shown_task
+from ...errors import JobNotFound, WaitTimeout
+from ...models import FailedAttempt, WaitReason
+from .._command import Invocation, Result, command
+from .._input.options import duration_option, id_argument
+from .._operations import compatibility
+from .._output.messages import fail
+from .._output.tables import Table
+from .._output.values import escape, format_cell, format_payload, pluralize, print_json
+
+RETENTION_HINT = (
+    "Completed jobs are kept only for the queue's keep_done, which is 0 by default: "
+    "pgq alter NAME --keep-done 7d"
+)
+SHARD_SHIFT = 46
+"""The bits of a job id above this position are its shard number."""
+TIMED_OUT = 124
+"""The exit code that timeout(1) uses."""
+
+JobId = Annotated[int, id_argument("Job id.")]
+
+
+@command("observer")
+def wait(
+    ctx: Invocation,
+    job_id: JobId,
+    timeout: Annotated[timedelta | None, duration_option("Stop waiting after this long.")] = None,
+) -> None:
+    """Wait until a job has ended, and print its result."""
+    try:
+        result = ctx.client.wait(job_id, timeout)
+    except WaitTimeout as error:
+        fail(str(error), TIMED_OUT)
+    print_json({"job_id": job_id, "result": result} if ctx.as_json else result)
+
+
+@command("observer")
+def job(ctx: Invocation, job_id: JobId) -> Result:
+    """Show a live, dead or done job, why it is waiting, and its failed attempts."""
+    found = ctx.client.get_job(job_id)
+    errors, external_ids, reasons = compatibility.job_details(ctx.client, job_id)
+    if found is None:
+        hint, shard = RETENTION_HINT, compatibility.shard_number(ctx.client)
+        if errors:
+            hint = f"It went to a dead-letter queue. See: pgq job {errors[0].job_id}"
+        elif shard is not None and job_id > 0 and (owner := job_id >> SHARD_SHIFT) != shard:
+            hint = f"Its id belongs to shard {owner}, and this is shard {shard}."
+        raise JobNotFound(f"job {job_id} does not exist", hint=hint)
+    values = {field.name: getattr(found, field.name) for field in fields(found)}
+    task = shown_task(found.headers, found.payload)
+    shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
+    shown["external_id"] = ", ".join(external_ids) or None
+    if found.last_error and any(entry.error == found.last_error for entry in errors):
+        shown["last_error"] = found.last_error.partition("\n")[0]
+    lines = (escape(line).rstrip() for line in chain(_explanation(reasons), _history(errors)))
+    return Result(
+        {**values, "external_ids": external_ids, "errors": errors, "wait_reasons": reasons},
+        chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
+    )
+
+
+def _rows(values: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    for name, value in values.items():
+        if value is not None or name == "payload":
+            is_json = name in ("payload", "progress", "result")
+            yield name, format_payload(value) if is_json else format_cell(value)
+
+
+def _explanation(reasons: Sequence[WaitReason]) -> Iterator[str]:
+    if reasons:
+        yield from ("", "why it is not running")
+    for item in reasons:
+        until = f" until {format_cell(item.until)}" if item.until else ""
+        yield f"    {item.reason}: {item.detail}{until}"
+
+
+def _history(errors: Sequence[FailedAttempt]) -> Iterator[str]:
+    """Yield the lines of each entry. Error text is indented, so it cannot imitate a heading."""
+    previous = 0
+    for entry in errors:
+        if missing := entry.number - previous - 1:
+            yield from ("", f"({pluralize(missing, 'failed attempt')} not kept)")
+        previous = entry.number
+        yield from ("", _heading(entry))
+        text = (entry.error or "(no error text)").replace("\r\n", "\n").expandtabs(4)
+        yield from (f"    {line}" for line in text.rstrip("\n").split("\n"))
+        if entry.details is not None:
+            yield f"  details: {format_cell(entry.details)}"
+
+
+def _heading(entry: FailedAttempt) -> str:
+    of_job = "" if entry.failed_job_id == entry.job_id else f" of job {entry.failed_job_id}"
+    if entry.attempt is None:
+        return f"earlier error{of_job}"
+    when = format_cell(entry.failed_at)
+    return f"attempt {entry.attempt}{of_job} failed at {when} on {entry.worker}"

@@ -1,0 +1,196 @@
+"""Commands that list jobs, dead jobs and blocked groups."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain, groupby
+from operator import attrgetter
+from typing import Annotated
+
+import typer
+
+from ..._task_names import shown_task
+from ...filters import JobFilter
+from ...models import JobState
+from .._command import Invocation, Result, command
+from .._input.filters import Filter, FilterWithoutState
+from .._input.options import integer_option
+from .._operations import compatibility
+from .._output.messages import note_dead_letters, print_note
+from .._output.tables import Table
+from .._output.values import (
+    first_line,
+    format_count,
+    format_payload,
+    pluralize,
+    print_json_array,
+    truncate,
+)
+
+PAGE = 500
+"""The number of rows per query with `--all`."""
+BOUND = 10_000
+"""The number of jobs per queue that `--by-error` reads without `--all`."""
+
+QueueArgument = Annotated[str | None, typer.Argument(metavar="QUEUE", help="Same as --queue.")]
+After = Annotated[int, integer_option("Start after this job id, for paging.", minimum=0)]
+Limit = Annotated[int, integer_option("Maximum number of jobs to list.", "-n", minimum=0)]
+All = Annotated[bool, typer.Option("--all", help="List all matches. Overrides -n.")]
+
+
+@command("observer")
+def jobs(
+    ctx: Invocation,
+    queue_argument: QueueArgument = None,
+    *,
+    job_filter: Filter,
+    count: Annotated[bool, typer.Option("--count", help="Print only the number of jobs.")] = False,
+    bound: Annotated[int | None, integer_option("Stop counting at this number.", minimum=0)] = None,
+    after: After = 0,
+    n: Limit = 100,
+    everything: All = False,
+) -> Result | None:
+    """List or count live, dead and done jobs, ordered by id."""
+    job_filter = _with_queue(job_filter, queue_argument)
+    if count and after:
+        raise typer.BadParameter("cannot be combined with --count", param_hint="--after")
+    if bound is not None and not count:
+        raise typer.BadParameter("requires --count", param_hint="--bound")
+    if count:
+        total = ctx.client.count_matching(job_filter, bound=bound)
+        return Result({"count": total}, str(total))
+    layout = Table(
+        ("id", "queue", "state", "priority", "attempt", "run at", "worker", "error", "payload"),
+        if_empty="no matching jobs",
+        optional=("priority", "worker", "attempt", "run at"),
+    )
+    _print_jobs(ctx, job_filter, layout, after, None if everything else n)
+    return None
+
+
+@command("observer")
+def dead(
+    ctx: Invocation,
+    queue_argument: QueueArgument = None,
+    *,
+    job_filter: FilterWithoutState,
+    by_error: Annotated[
+        bool, typer.Option("--by-error", help="Count dead jobs and dead letters by error.")
+    ] = False,
+    after: After = 0,
+    n: Limit = 100,
+    everything: All = False,
+) -> None:
+    """List dead jobs and their last errors, ordered by id."""
+    job_filter = _with_queue(job_filter, queue_argument)
+    queue = job_filter.get("queue")
+    if by_error:
+        if after or job_filter.keys() - {"queue"}:
+            raise typer.BadParameter("can select jobs only by queue", param_hint="--by-error")
+        _print_by_error(ctx, queue, None if everything else n)
+        return
+    layout = Table(
+        ("id", "queue", "died at", "attempt", "reason", "error", "payload"),
+        if_empty="no matching dead jobs",
+        optional=("attempt", "reason", "died at"),
+    )
+    _print_jobs(ctx, {**job_filter, "state": "dead"}, layout, after, None if everything else n)
+    note_dead_letters(compatibility.dead_letters(ctx.client), queue)
+
+
+@command("observer")
+def blocked(ctx: Invocation) -> Result:
+    """List the groups that are blocked by a dead job."""
+    found = ctx.client.blocked_groups()
+    names = ("queue", "group", "dead job", "died at", "error")
+    rows = (
+        (one.queue, one.group_key, one.job_id, one.dead_at, first_line(one.error)) for one in found
+    )
+    return Result(found, Table(names, rows, if_empty="no group is blocked", optional=("died at",)))
+
+
+def _with_queue(job_filter: JobFilter, queue_argument: str | None) -> JobFilter:
+    """Add the argument QUEUE, if it was given, to a filter."""
+    if queue_argument is None:
+        return job_filter
+    if "queue" in job_filter:
+        raise typer.BadParameter("cannot be combined with QUEUE", param_hint="--queue")
+    return {**job_filter, "queue": queue_argument}
+
+
+_CELLS: dict[str, Callable[[JobState], object]] = {
+    "id": attrgetter("job_id"),
+    "task": lambda job: shown_task(job.headers, job.payload),
+    "attempt": lambda job: f"{job.attempt}/{job.max_attempts}",
+    "run at": attrgetter("run_at"),
+    "died at": attrgetter("ended_at"),
+    "error": lambda job: first_line(job.last_error),
+    "payload": lambda job: truncate(format_payload(job.payload)),
+}
+"""The value of each column that is not simply the job's attribute of the same name."""
+
+
+def _print_jobs(
+    ctx: Invocation, job_filter: JobFilter, layout: Table, after: int, n: int | None
+) -> None:
+    """Print `n` jobs and say on stderr whether more exist, or print all jobs page by page."""
+    fetch = partial(compatibility.find_jobs, ctx.client, job_filter)
+    size = PAGE if n is None else n
+    first = fetch(after, size)
+
+    def pages() -> Iterator[Sequence[JobState]]:
+        page = first
+        yield page
+        while n is None and len(page) == size and (page := fetch(page[-1].job_id, size)):
+            yield page
+
+    if ctx.as_json:
+        print_json_array(chain.from_iterable(pages()))
+    else:
+        _print_pages(layout, pages())
+    if first and len(first) == n and fetch(first[-1].job_id, 1):
+        _print_limit_note(n, f" For the next page, use --after {first[-1].job_id}")
+
+
+def _print_pages(layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
+    """Print jobs. From the first page that has a task name, the column `task` follows `queue`."""
+    has_tasks = False
+
+    def shows_tasks(page: Sequence[JobState]) -> bool:
+        nonlocal has_tasks
+        has_tasks = has_tasks or any(map(_CELLS["task"], page))
+        return has_tasks
+
+    for with_tasks, part in groupby(pages, shows_tasks):
+        names = list(layout.names)
+        if with_tasks:
+            names.insert(names.index("queue") + 1, "task")
+        cells = [_CELLS.get(name, attrgetter(name)) for name in names]
+        rows = ([[cell(job) for cell in cells] for job in page] for page in part)
+        replace(layout, names=names).print_pages(rows)
+
+
+def _print_by_error(ctx: Invocation, queue: str | None, n: int | None) -> None:
+    found = ctx.client.count_dead_by_error(queue, 2**31 - 1 if n is None else BOUND)
+    table = Table(
+        ("count", "queue", "letters in", "last died at", "example", "reason", "error"),
+        (
+            (
+                *(format_count(item), item.origin, item.dead_letter_queue, item.last_dead_at),
+                *(item.job_id, item.reason, item.pattern),
+            )
+            for item in found[:n]
+        ),
+        if_empty="no matching dead jobs",
+        optional=("reason", "last died at", "letters in"),
+    )
+    Result(found[:n], table).print(ctx.as_json)
+    if n is not None and len(found) > n:
+        _print_limit_note(n)
+    if not all(item.exact for item in found):
+        print_note(f"Counted the latest {BOUND:,} jobs of each queue. To count all, use --all.")
+
+
+def _print_limit_note(n: int, hint: str = "") -> None:
+    """Say on stderr that a listing omits the rows after the first `n`."""
+    print_note(f"Stopped after {pluralize(n, 'row')}. To list all, use --all.{hint}")

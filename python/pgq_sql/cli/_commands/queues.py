@@ -1,0 +1,106 @@
+"""Commands that drop, purge, pause, resume and sweep queues."""
+
+from typing import Annotated
+
+import typer
+
+from ...client import Client
+from ...errors import PgqError, QueueNotFound
+from ...models import Swept
+from .._command import Invocation, Result, command
+from .._connection import warn_of_missing_shards
+from .._input.options import Queue, Yes, confirm, integer_option
+from .._operations.changes import call_for_each, changes
+from .._output.messages import progress
+from .._output.tables import Table
+from .._output.values import pluralize
+
+SWEEP_BATCH = 1000
+"""The default of `sweep -n`, which is also the SQL function's default."""
+Names = Annotated[list[str], typer.Argument(metavar="QUEUE", help="Queue names.")]
+
+
+@command("admin")
+def drop(
+    ctx: Invocation,
+    queue: Queue,
+    force: Annotated[
+        bool, typer.Option("--force", help="Also delete its live jobs, including running ones.")
+    ] = False,
+    yes: Yes = False,
+) -> Result:
+    """Drop a queue and its subscriptions. Its dead jobs can no longer be redriven."""
+    confirm(f"Drop the queue {queue!r}{' and delete its live jobs' if force else ''}?", yes=yes)
+    try:
+        removed = ctx.client.drop_queue(queue, force=force)
+    except PgqError as error:
+        error.hint = error.hint and error.hint.replace("force => true", "--force")
+        raise
+    text = f'queue "{queue}" dropped, {pluralize(removed, "job")} removed'
+    return Result({"queue": queue, "removed": removed}, text)
+
+
+@command("admin")
+def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
+    """Permanently delete the live jobs of queues, except running jobs. Dead jobs are kept."""
+    which = ", ".join(queue)
+    confirm(f"Permanently delete all live jobs of {which} that are not running?", yes=yes)
+    removed = call_for_each(ctx.client, "purge_queue", queue).items()
+    return Result(
+        [{"queue": name, "removed": count} for name, count in removed],
+        (f'queue "{name}": {pluralize(count, "job")} removed' for name, count in removed),
+    )
+
+
+@command("admin")
+def pause(ctx: Invocation, queue: Names) -> Result:
+    """Pause queues, so that claims return no jobs. Running jobs and enqueue are not affected."""
+    changed = _change_queues(ctx.client, "pause_queue", queue, for_jobs="suspend")
+    return changes("queue", changed, "paused", "was already paused")
+
+
+@command("admin")
+def resume(ctx: Invocation, queue: Names) -> Result:
+    """Resume paused queues. For suspended jobs, see resume-jobs."""
+    changed = _change_queues(ctx.client, "resume_queue", queue, for_jobs="resume-jobs")
+    return changes("queue", changed, "resumed", "was not paused")
+
+
+def _change_queues(client: Client, method: str, names: list[str], for_jobs: str) -> dict[str, bool]:
+    """Suggest the command `for_jobs` if a queue is missing and the names look like job ids."""
+    try:
+        return call_for_each(client, method, names)
+    except QueueNotFound as error:
+        if all(name.isdecimal() for name in names):
+            hint = f"For job ids, use: pgq {for_jobs} {' '.join(names)}"
+            raise QueueNotFound(f"{error}: {error.detail}", hint=hint) from error
+        raise
+
+
+@command("admin")
+def sweep(
+    ctx: Invocation,
+    queue: Annotated[
+        str | None, typer.Argument(metavar="QUEUE", help="Default: all queues.")
+    ] = None,
+    n: Annotated[int, integer_option("Batch size of each task.", "-n", minimum=0)] = SWEEP_BATCH,
+    until_done: Annotated[
+        bool, typer.Option("--until-done", help="Repeat until no work is left.")
+    ] = False,
+) -> Result:
+    """Run maintenance: expired leases, expired jobs and history. Suitable for cron."""
+    client = ctx.client
+    done: dict[str, int] = {}
+    with progress("swept", None, quiet=ctx.as_json) as show:
+        if queue is None:
+            warn_of_missing_shards(client)
+        while True:
+            swept = client.sweep(n) if queue is None else client.sweep_queue(queue, n)
+            counts = {item.task: item.count for item in swept}
+            done = {task: done.get(task, 0) + count for task, count in counts.items()}
+            show(sum(done.values()))
+            # A task has finished if it handled fewer than n rows. The task "history" counts
+            # partitions instead of rows, so it has finished only when its count is 0.
+            if not until_done or (max(counts.values()) < max(n, 1) and not counts.get("history")):
+                break
+    return Result([Swept(*pair) for pair in done.items()], Table(("task", "count"), done.items()))

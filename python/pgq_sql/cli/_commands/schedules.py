@@ -1,0 +1,192 @@
+"""The commands of `pgq schedules`."""
+
+from datetime import datetime, timedelta
+from typing import Annotated, Any
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
+
+import typer
+
+from ...client import Client
+from ...client._internal import database_of
+from ...errors import InvalidArgument
+from ...words import Misfire, Overlap
+from .._command import Invocation, Result, command
+from .._input.job_options import ScheduleOptions
+from .._input.options import Queue, choice_option, duration_option, integer_option, timestamp_option
+from .._input.parsers import json_value
+from .._operations.changes import call_for_each, changes
+from .._output.tables import Table
+from .._output.values import escape, format_duration, truncate
+
+COLUMNS = (
+    *("name", "queue", "cron", "every", "timezone", "payload", "headers", "priority"),
+    *("misfire", "misfire_window", "overlap", "max_attempts", "visibility_timeout", "expires_in"),
+    *("retry_backoff", "retry_factor", "retry_delay", "retry_max_delay", "retry_jitter"),
+    *("group_key", "dedup_key"),
+    *("paused", "next_run_at", "last_run_at", "last_job_id", "last_skip_at", "last_error"),
+    "changed_at",
+)
+
+NO_SCHEDULES = "no schedules yet; create one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
+
+Names = Annotated[list[str], typer.Argument(metavar="NAME", help="Schedule names.")]
+Cron = Annotated[
+    str | None,
+    typer.Option(help="Cron expression (minute hour day month weekday), or a macro like @daily."),
+]
+Every = Annotated[timedelta | None, duration_option("Fixed interval, instead of --cron.")]
+Timezone = Annotated[
+    str | None, typer.Option(help="Time zone of --cron, such as Europe/Berlin. Default: UTC.")
+]
+
+group = typer.Typer(invoke_without_command=True)
+
+
+@group.callback()
+@command("observer")
+def schedules(ctx: Invocation) -> Result | None:
+    """Manage schedules. Without a subcommand, list them."""
+    subcommand = ctx.context.invoked_subcommand
+    if subcommand is None:
+        return _list(ctx.client)
+    for name in filter(ctx.is_given, ctx.context.params):
+        option = "--" + name.removeprefix("as_")
+        raise typer.BadParameter(f"must come after {subcommand}", param_hint=option)
+    return None
+
+
+@group.command("list")
+@command("observer")
+def list_(ctx: Invocation) -> Result:
+    """List the schedules, with their next and last runs."""
+    return _list(ctx.client)
+
+
+def _list(client: Client) -> Result:
+    found = _read_schedules(client)
+    names = ("name", "queue", "when", "time zone", "next run", "last run", "last job", "note")
+    rows = (
+        (
+            *(row["name"], row["queue"], row["cron"] or f"every {format_duration(row['every'])}"),
+            *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
+            "paused" if row["paused"] else truncate(row["last_error"] or ""),
+        )
+        for row in found
+    )
+    optional = ("last job", "time zone", "last run")
+    return Result(found, Table(names, rows, if_empty=NO_SCHEDULES, optional=optional))
+
+
+def _read_schedules(client: Client) -> list[dict[str, Any]]:
+    query = f"select {', '.join(COLUMNS)} from {{schema}}.schedules order by 1"  # noqa: S608
+    rows = database_of(client).query(query)
+    found = [dict(zip(COLUMNS, row, strict=True)) for row in rows]
+    for row in found:
+        if jitter := row["retry_jitter"]:
+            row["retry_jitter"] = [float(jitter.lower), float(jitter.upper)]
+    return found
+
+
+@group.command()
+@command("admin")
+def add(
+    ctx: Invocation,
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Schedule name.")],
+    queue: Queue,
+    payload: Annotated[
+        Any, typer.Argument(parser=json_value, metavar="PAYLOAD", help="A JSON value.")
+    ] = "{}",
+    *,
+    cron: Cron = None,
+    every: Every = None,
+    timezone: Timezone = None,
+    misfire: Annotated[
+        Any, choice_option(Misfire, "POLICY", "Which missed ticks to run: one, all or skip.")
+    ] = None,
+    misfire_window: Annotated[
+        timedelta | None, duration_option("Skip ticks that are overdue by more than this.")
+    ] = None,
+    overlap: Annotated[
+        Any, choice_option(Overlap, "POLICY", "If the previous job is unfinished: allow or skip.")
+    ] = None,
+    options: ScheduleOptions,
+) -> Result:
+    """Create a schedule, or replace the schedule with this name.
+
+    For more options, call schedule() in SQL or Python.
+    """
+    when: dict[str, Any] = {"cron": cron, "every": every, "timezone": timezone}
+    options |= {"misfire": misfire, "misfire_window": misfire_window, "overlap": overlap}
+    changed = ctx.client.schedule(name, queue, payload=payload, **when, **options)
+    (next_run, *_) = ctx.client.next_runs(**when, n=1)
+    state = "runs" if changed else "is unchanged and runs"
+    return Result(
+        {"name": name, "changed": changed, "next_run_at": next_run},
+        f'schedule "{escape(name)}" {state} next at {next_run:%Y-%m-%dT%H:%M:%SZ}',
+    )
+
+
+@group.command()
+@command("admin")
+def remove(ctx: Invocation, names: Names) -> Result:
+    """Delete schedules. Jobs that they already enqueued are kept."""
+    changed = call_for_each(ctx.client, "unschedule", names)
+    return changes("schedule", changed, "removed", "does not exist")
+
+
+@group.command()
+@command("admin")
+def pause(ctx: Invocation, names: Names) -> Result:
+    """Pause schedules, so that they enqueue no jobs."""
+    changed = call_for_each(ctx.client, "pause_schedule", names)
+    return changes("schedule", changed, "paused", "was already paused")
+
+
+@group.command()
+@command("admin")
+def resume(ctx: Invocation, names: Names) -> Result:
+    """Resume paused schedules at their next tick."""
+    changed = call_for_each(ctx.client, "resume_schedule", names)
+    return changes("schedule", changed, "resumed", "was not paused")
+
+
+@group.command("next")
+@command("observer")
+def next_(
+    ctx: Invocation,
+    name: Annotated[
+        str | None, typer.Argument(metavar="NAME", help="Schedule name. A pause is ignored.")
+    ] = None,
+    cron: Cron = None,
+    every: Every = None,
+    timezone: Timezone = None,
+    n: Annotated[int, integer_option("Number of run times to show.", "-n", minimum=0)] = 10,
+    after: Annotated[datetime | None, timestamp_option("Start time. Default: now.")] = None,
+) -> Result:
+    """Show the next run times of a schedule, a cron expression or an interval."""
+    if name is not None:
+        if (cron, every, timezone) != (None, None, None):
+            raise typer.BadParameter(
+                "cannot be combined with --cron, --every or --timezone", param_hint="NAME"
+            )
+        row = next((row for row in _read_schedules(ctx.client) if row["name"] == name), None)
+        if row is None:
+            raise InvalidArgument(f'schedule "{name}" does not exist', hint="See: pgq schedules")
+        cron, every, timezone = row["cron"], row["every"], row["timezone"]
+    runs = ctx.client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
+    zone = _canonical_zone(timezone) if timezone else "UTC"
+    rows = ((run, _local_time(run, zone)) for run in runs)
+    return Result(runs, Table(("run at", zone), rows, if_empty="never"))
+
+
+def _canonical_zone(zone: str) -> str:
+    """Correct the letter case of a zone name, which PostgreSQL ignores but Python does not."""
+    return next((name for name in available_timezones() if name.lower() == zone.lower()), zone)
+
+
+def _local_time(run: datetime, zone: str) -> str:
+    """Format a time in the zone. Return an empty string if Python does not know the zone."""
+    try:
+        return f"{run.astimezone(ZoneInfo(zone)):%a %Y-%m-%d %H:%M:%S}"
+    except ZoneInfoNotFoundError:
+        return ""

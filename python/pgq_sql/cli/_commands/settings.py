@@ -1,0 +1,131 @@
+"""Commands that create queues, and list and change their settings."""
+
+import math
+from datetime import timedelta
+from typing import Annotated, Any
+
+import typer
+
+from ..._db._statements import LONGEST_MS
+from ...client._internal import database_of
+from ...words import DeadGroup, GroupOrder, Policy
+from .._command import Invocation, Result, command
+from .._input.job_options import RUN_OPTIONS
+from .._input.options import OptionGroup, Queue, choice_option, duration_option, integer_option
+from .._operations import compatibility
+from .._output.messages import NO_QUEUES
+from .._output.tables import Table
+
+SETTINGS: dict[str, object] = {
+    **RUN_OPTIONS,
+    "keep_dead": Annotated[Any, duration_option("How long to keep dead jobs.")],
+    "dead_letter_queue": Annotated[
+        str | None, typer.Option(help="Queue that receives this queue's dead jobs.")
+    ],
+    "policy": Annotated[
+        Any, choice_option(Policy, "NAME", "standard, short, singleton, stately or exclusive.")
+    ],
+    "max_running": Annotated[Any, integer_option("Maximum number of running jobs.")],
+    "rate_limit": Annotated[Any, integer_option("Maximum starts per --rate-interval.")],
+    "rate_interval": Annotated[Any, duration_option("Window of --rate-limit.")],
+    "group_limit": Annotated[Any, integer_option("Maximum running jobs per group.")],
+    "group_order": Annotated[
+        Any, choice_option(GroupOrder, "ORDER", "Order between groups: fifo or round_robin.")
+    ],
+    "dead_group": Annotated[
+        Any,
+        choice_option(DeadGroup, "ACTION", "What a group does after a dead job: skip or block."),
+    ],
+    "notify": Annotated[bool | None, typer.Option(help="Notify idle consumers of new jobs.")],
+    "max_payload": Annotated[Any, integer_option("Maximum payload size in bytes.")],
+    "max_backlog": Annotated[Any, integer_option("Backlog above which doctor warns.")],
+}
+Settings = Annotated[dict[str, Any], OptionGroup(SETTINGS)]
+
+QUEUE_COLUMNS = (
+    *("queue", "paused", "max_attempts", "visibility_timeout"),
+    *("retry_backoff", "retry_factor", "retry_delay", "retry_max_delay", "retry_jitter"),
+    *("expires_in", "keep_done", "keep_dead", "dead_letter_queue", "policy", "max_running"),
+    *("rate_limit", "rate_interval", "group_limit", "dead_group", "notify", "max_payload"),
+    "created_at",
+)
+"""All columns of the view `queues`, for JSON."""
+TABLE_COLUMNS = (
+    *("queue", "paused", "max_attempts", "visibility_timeout", "retry_backoff", "retry_delay"),
+    *("expires_in", "keep_done", "keep_dead", "dead_letter_queue"),
+)
+"""The columns that commonly differ between queues."""
+
+
+@command("admin")
+def create(ctx: Invocation, queue: Queue, settings: Settings) -> Result:
+    """Create a queue. An existing queue is not changed."""
+    created = ctx.client.create_queue(queue, **_arguments(**settings))
+    status = "created" if created else "already exists and was not changed"
+    # Scripts that were written for earlier releases read the key "made".
+    value = {"queue": queue, "created": created, "made": created}
+    return Result(value, f'queue "{queue}" {status}')
+
+
+@command("admin")
+def alter(
+    ctx: Invocation,
+    queue: Queue,
+    settings: Settings,
+    reset: Annotated[
+        list[str] | None,
+        typer.Option(metavar="SETTING", help="Restore this setting's default. Repeatable."),
+    ] = None,
+) -> Result:
+    """Change the settings of a queue. Existing jobs keep their retry and expiry settings."""
+    names = [name.replace("-", "_") for name in reset or ()]
+    for name in names:
+        if name not in SETTINGS:
+            raise typer.BadParameter(f"--reset takes one of {', '.join(SETTINGS)}, not {name!r}")
+        if name in settings:
+            raise typer.BadParameter(f"{name} cannot be both set and reset")
+    if not names and not settings:
+        raise typer.BadParameter("give at least one setting or --reset")
+    changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
+    status = "altered" if changed else "already has these settings"
+    return Result({"queue": queue, "changed": changed}, f'queue "{queue}" {status}')
+
+
+def _arguments(**settings: object) -> dict[str, Any]:
+    """Return the settings as arguments of `create_queue` or `alter_queue`."""
+    names = ("group_order", "max_backlog")
+    options = {name: settings.pop(name) for name in names if name in settings}
+    return {**settings, "options": options or None}
+
+
+@command("observer")
+def queues(ctx: Invocation) -> Result:
+    """List the queues and their settings."""
+    columns = ", ".join(_AS_SECONDS.get(name, name) for name in QUEUE_COLUMNS)
+    query = f"select {columns} from {{schema}}.queues order by queue"  # noqa: S608
+    found = database_of(ctx.client).query(query)
+    options = compatibility.queue_options(ctx.client)
+    rows = [
+        {name: _setting(name, value) for name, value in zip(QUEUE_COLUMNS, row, strict=True)}
+        | options.get(row[0], {})
+        for row in found
+    ]
+    shown = [*TABLE_COLUMNS, *sorted({name for given in options.values() for name in given})]
+    names = [name.replace("_", " ") for name in shown]
+    cells = ([row.get(name) for name in shown] for row in rows)
+    return Result(rows, Table(names, cells, if_empty=NO_QUEUES, optional=names[:0:-1]))
+
+
+# psycopg cannot load an infinite interval, so these columns are read as seconds.
+_AS_SECONDS = {
+    name: f"extract(epoch from {name})::double precision" for name in ("keep_done", "keep_dead")
+}
+
+
+def _setting(name: str, value: Any) -> object:
+    if name in _AS_SECONDS:
+        forever = LONGEST_MS / 1000 if name == "keep_dead" else math.inf
+        return timedelta.max if value >= forever else timedelta(seconds=value)
+    if name == "retry_jitter":
+        return [float(value.lower), float(value.upper)]
+    return value

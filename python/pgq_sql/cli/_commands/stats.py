@@ -1,0 +1,204 @@
+"""Commands that show statistics: `stats`, `top`, `workers` and `throughput`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import asdict, astuple, dataclass, fields
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Annotated
+
+import psycopg
+import typer
+
+from ...client import Client
+from ...client._views import all_stats, missing_shards
+from ...models import LetterCount, QueueState, SeriesPoint
+from .._command import Invocation, Result, command
+from .._input.options import duration_option
+from .._operations import compatibility
+from .._output.messages import NO_QUEUES, format_error, is_unreachable
+from .._output.tables import UNKNOWN, Table, build_table, terminal
+from .._output.values import escape, format_count, truncate
+
+if TYPE_CHECKING:
+    from rich.console import RenderableType
+
+HEADINGS = (
+    *("queue", "ready", "scheduled", "waiting", "suspended", "running", "dead"),
+    *("oldest", "done /min", "dead /min", "note"),
+)
+
+REFRESH = 1.0
+"""The refresh interval of `top`, in seconds."""
+
+
+OneQueue = Annotated[str | None, typer.Argument(help="Queue name. Default: all.")]
+
+MINUTE = timedelta(minutes=1)
+DEFAULT_ROWS = 12
+
+
+@dataclass(frozen=True, slots=True)
+class Stats(QueueState):
+    """A queue's statistics, and its dead letters if it has a dead-letter queue."""
+
+    dead_letters: LetterCount | None = None
+
+
+def _read(client: Client, names: Sequence[str] | None = None) -> list[Stats]:
+    found = [client.queue_stats(name) for name in names] if names else all_stats(client)
+    letters = {item.origin: item for item in compatibility.dead_letters(client)}
+    return [Stats(**asdict(item), dead_letters=letters.get(item.queue)) for item in found]
+
+
+@command("observer")
+def stats(
+    ctx: Invocation,
+    queue: Annotated[list[str] | None, typer.Argument(help="Queue names. Default: all.")] = None,
+) -> Result:
+    """Count the jobs of each queue by state. Counts of large queues are lower bounds."""
+    found = _read(ctx.client, queue)
+    return Result(found, Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES))
+
+
+def _row(item: Stats) -> list[object]:
+    return [
+        item.queue,
+        item.ready,
+        item.scheduled,
+        item.waiting,
+        item.suspended,
+        item.running,
+        _dead(item),
+        _whole_seconds(item.oldest_ready),
+        UNKNOWN if item.done_last_minute is None else item.done_last_minute,
+        item.dead_last_minute,
+        _note(item.paused, item.exact, item.dead_letters),
+    ]
+
+
+def _dead(item: Stats) -> int:
+    return item.dead + (item.dead_letters.count if item.dead_letters else 0)
+
+
+def _note(paused: bool, exact: bool, letters: LetterCount | None = None) -> str:
+    notes = ["paused"] * paused + ["at least"] * (not exact)
+    if letters and (letters.count or not letters.exact):
+        notes.append(f"{format_count(letters)} dead in {letters.dead_letter_queue}")
+    return ", ".join(notes)
+
+
+def _whole_seconds(span: timedelta | None) -> timedelta | None:
+    return None if span is None else timedelta(seconds=span // timedelta(seconds=1))
+
+
+@command("observer")
+def top(
+    ctx: Invocation,
+    once: Annotated[bool, typer.Option("--once", help="Print the table once and exit.")] = False,
+) -> Result | None:
+    """Show the statistics of all queues, refreshed every second until Ctrl-C."""
+    found = _read(ctx.client)
+    if once or ctx.as_json or (output := terminal()) is None:
+        return Result(found, Table(HEADINGS, _rows_with_total(found)))
+    from rich.live import Live
+
+    with (
+        suppress(KeyboardInterrupt),
+        Live(_frame(found, output.width), console=output, screen=True, auto_refresh=False) as live,
+    ):
+        while True:
+            time.sleep(REFRESH)
+            found, warning = _refresh(ctx.client, found)
+            live.update(_frame(found, output.width, warning), refresh=True)
+    return None
+
+
+def _refresh(client: Client, previous: list[Stats]) -> tuple[list[Stats], str]:
+    """Return new statistics, or the previous ones and a warning if the database is unreachable."""
+    try:
+        return _read(client), missing_shards(client)
+    except psycopg.Error as error:
+        if not is_unreachable(error):
+            raise
+        return previous, f"database unreachable, retrying: {format_error(error)}"
+
+
+def _frame(found: Sequence[Stats], width: int, warning: str = "") -> RenderableType:
+    from rich.console import Group
+    from rich.text import Text
+
+    now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S}   Press Ctrl-C to exit"
+    return Group(
+        Text(escape(warning) or now, style="red" if warning else "dim"),
+        build_table(HEADINGS, _rows_with_total(found), width),
+    )
+
+
+def _rows_with_total(found: Sequence[Stats]) -> list[list[object]]:
+    ages = [item.oldest_ready for item in found if item.oldest_ready is not None]
+    done = [item.done_last_minute for item in found if item.done_last_minute is not None]
+    total: list[object] = [
+        "all",
+        sum(item.ready for item in found),
+        sum(item.scheduled for item in found),
+        sum(item.waiting for item in found),
+        sum(item.suspended for item in found),
+        sum(item.running for item in found),
+        sum(map(_dead, found)),
+        _whole_seconds(max(ages, default=None)),
+        sum(done) if done else UNKNOWN,
+        sum(item.dead_last_minute for item in found),
+        _note(False, all(item.exact for item in found)),
+    ]
+    return [*map(_row, found), total]
+
+
+@command("observer")
+def workers(ctx: Invocation, queue: OneQueue = None) -> Result:
+    """List the workers, and whether each is live, stalled, silent or stopped."""
+    found = ctx.client.list_workers(queue)
+    names = (
+        *("worker", "state", "queues", "running", "concurrency"),
+        *("last seen", "host", "pid", "version", "problem"),
+    )
+    rows = (
+        (
+            *(one.worker, one.state, truncate(", ".join(one.queues)), one.running, one.concurrency),
+            *(one.last_seen_at, one.host, one.pid, one.version, one.problem),
+        )
+        for one in found
+    )
+    optional = ("version", "pid", "host", "concurrency", "problem")
+    return Result(found, Table(names, rows, if_empty="no worker has reported", optional=optional))
+
+
+@command("observer")
+def throughput(
+    ctx: Invocation,
+    queue: OneQueue = None,
+    period: Annotated[
+        timedelta | None, duration_option("Time to show, up to 1d. Default: 1h.")
+    ] = None,
+    step: Annotated[
+        timedelta | None, duration_option("Time per row. Default: a twelfth of the period.")
+    ] = None,
+) -> Result:
+    """Show finished jobs, backlog, and wait and run times over the last hour."""
+    if period is None:
+        period = timedelta(hours=1)
+    if step is None:
+        step = max(period // MINUTE // DEFAULT_ROWS, 1) * MINUTE
+    points = ctx.client.queue_series(queue, period=period, step=step)
+    table = Table(
+        [field.name.replace("_", " ") for field in fields(SeriesPoint)],
+        ([UNKNOWN if value is None else value for value in astuple(one)] for one in points),
+        optional=("max run", "max wait", "oldest ready"),
+    )
+    total = (
+        f"total: {sum(one.completed for one in points)} completed, "
+        f"{sum(one.retried for one in points)} retried, {sum(one.dead for one in points)} dead"
+    )
+    return Result(points, (table, total))

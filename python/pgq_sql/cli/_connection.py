@@ -1,0 +1,93 @@
+"""Opens the client of a command, and adds advice to connection and privilege errors."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import psycopg
+from psycopg import sql
+
+from .._db._conninfo import with_defaults
+from .._schema import _install
+from ..client import Client
+from ..client._internal import database_of
+from ..client._views import missing_shards
+from ..errors import NotAllowed
+from ._input.parsers import dumps
+from ._output.messages import warn
+from ._output.values import loads
+
+OWNER = "owner"
+"""Stands for the capability of a command that only the schema's owner can run."""
+
+
+def _dsn_hint(dsn: str) -> str:
+    """Return a hint that names the source of the connection string."""
+    if not dsn:
+        return _install.WHERE
+    return "Check PGQ_DSN." if dsn == os.environ.get("PGQ_DSN") else "Check --dsn."
+
+
+@contextmanager
+def connection_hint(dsn: str) -> Iterator[None]:
+    """Add the source of the connection string to an `Unreachable` error."""
+    try:
+        yield
+    except _install.Unreachable as error:
+        error.hint = _dsn_hint(dsn)
+        raise
+
+
+def check_dsn(dsn: str, hint: str = "") -> None:
+    """Raise `Unreachable` if the connection string is malformed."""
+    try:
+        with_defaults(dsn)
+    except psycopg.ProgrammingError as error:
+        raise _install.Unreachable(
+            f"not a connection string: {_install.with_hint(error)}", hint=hint or _dsn_hint(dsn)
+        ) from error
+
+
+@contextmanager
+def open_client(dsn: str, schema: str, capability: str) -> Iterator[Client]:
+    """Open a client and check that the schema is installed and compatible."""
+    check_dsn(dsn)
+    with (
+        grant_hint(dsn, schema, capability),
+        Client(dsn, schema=schema, dumps=dumps, loads=loads) as client,
+    ):
+        try:
+            client.check()
+        except psycopg.OperationalError as error:
+            if error.sqlstate is not None:
+                raise
+            raise _install.Unreachable(_install.with_hint(error), hint=_dsn_hint(dsn)) from error
+        if capability == "observer":
+            warn_of_missing_shards(client)
+        yield client
+
+
+def warn_of_missing_shards(client: Client) -> None:
+    """Name the shards that a router omits from a call on all queues."""
+    if missing := missing_shards(client):
+        warn(missing)
+
+
+@contextmanager
+def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
+    """Add the required `grant_access` call to a `NotAllowed` error."""
+    try:
+        yield
+    except NotAllowed as error:
+        if capability == OWNER:
+            error.hint = "Connect as the schema's owner."
+            raise
+        with Client(dsn) as client, database_of(client).borrow() as conn:
+            ((role,),) = conn.execute("select current_user::text").fetchall()
+            call = sql.SQL("select {}.grant_access({}, {})").format(
+                sql.Identifier(schema),
+                sql.Literal(role),
+                sql.Literal(capability),
+            )
+            error.hint = f"Ask the schema's owner to run: {call.as_string(conn)}"
+        raise

@@ -1,0 +1,61 @@
+"""The options that select jobs, for every command that takes a filter."""
+
+from collections.abc import Callable, Mapping
+from typing import Annotated, Any
+
+import typer
+
+from ...filters import JobFilter
+from ...words import State
+from .options import OptionGroup, choice_option, duration_option
+from .parsers import Raw, json_object, json_value
+
+
+def _not_null(text: str) -> Raw:
+    value = json_value(text)
+    if value.text.strip() == "null":
+        raise typer.BadParameter("must not be null")
+    return value
+
+
+def _containing(parser: Callable[[str], Raw], what: str) -> Any:
+    description = f"Select {what} that contain this value (jsonb @>)."
+    return typer.Option(parser=parser, metavar="JSON", help=description)
+
+
+FILTER_OPTIONS: dict[str, object] = {
+    "queue": Annotated[
+        str | None, typer.Option("--queue", "-q", help="Select the jobs of this queue.")
+    ],
+    "state": Annotated[Any, choice_option(State, "STATE", "Select jobs in this state.", "--state")],
+    "external_id": Annotated[str | None, typer.Option(help="Select jobs by their external id.")],
+    "task": Annotated[str | None, typer.Option(help="Select the jobs with this task name.")],
+    "payload_has": Annotated[Any, _containing(_not_null, "payloads")],
+    "headers_has": Annotated[Any, _containing(json_object, "headers")],
+    "error_has": Annotated[
+        str | None, typer.Option(help="Select jobs whose last error contains this text.")
+    ],
+    "group_key": Annotated[str | None, typer.Option(help="Select the jobs of this group.")],
+    "worker": Annotated[str | None, typer.Option(help="Select jobs last claimed by this worker.")],
+    "older_than": Annotated[Any, duration_option("Select jobs enqueued at least this long ago.")],
+    "newer_than": Annotated[Any, duration_option("Select jobs enqueued less than this long ago.")],
+}
+"""The option for each key of `JobFilter`."""
+
+Filter = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS)]
+FilterWithoutState = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS).without("state")]
+
+A_FILTER = "a filter such as --queue"
+
+
+def check_selection(ways: Mapping[str, object], not_with_ids: Mapping[str, bool]) -> None:
+    """Require exactly one way of selecting jobs. Reject options that do not apply to ids."""
+    chosen = [name for name, value in ways.items() if value not in (None, [], {})]
+    if len(chosen) != 1:
+        *some, last = ways
+        raise typer.BadParameter(
+            f"specify exactly one of {', '.join(some)} or {last}", param_hint="ID"
+        )
+    for flag, given in not_with_ids.items():
+        if given and chosen == ["ids"]:
+            raise typer.BadParameter("cannot be combined with job ids", param_hint=flag)

@@ -1,0 +1,89 @@
+"""Helpers that declare options, and the arguments and options that several commands share."""
+
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Annotated, Any, Self
+
+import typer
+
+from ..._db._statements import FOREVER
+from ...words import Capability
+from .._output.values import single_line
+from .durations import duration
+from .parsers import integer, one_of
+from .timestamps import timestamp
+
+
+@dataclass(frozen=True, eq=False)
+class OptionGroup:
+    """Marks a parameter of a command that stands for several options.
+
+    `options` maps their names to their annotations. The parameter receives a dictionary of the
+    options that were given.
+    """
+
+    options: Mapping[str, object]
+
+    def without(self, *names: str) -> Self:
+        """Return a group that lacks the named options."""
+        return type(self)({name: one for name, one in self.options.items() if name not in names})
+
+
+def duration_option(description: str) -> Any:
+    """Declare an option that takes a duration."""
+    return typer.Option(
+        parser=duration, callback=_check_finite, metavar="DURATION", help=description
+    )
+
+
+def _check_finite(param: typer.CallbackParam, value: timedelta | None) -> timedelta | None:
+    if value == timedelta.max and param.name not in FOREVER:
+        raise typer.BadParameter("must be finite")
+    return value
+
+
+def timestamp_option(description: str) -> Any:
+    """Declare an option that takes an ISO 8601 timestamp."""
+    return typer.Option(parser=timestamp, metavar="TIMESTAMP", help=description)
+
+
+def integer_option(description: str, *flags: str, minimum: int | None = None) -> Any:
+    """Declare an option that takes an integer."""
+    return typer.Option(*flags, parser=integer(minimum), metavar="INTEGER", help=description)
+
+
+def choice_option(literal: object, metavar: str, description: str, *flags: str) -> Any:
+    """Declare an option that takes one of the values of a Literal type."""
+    return typer.Option(*flags, parser=one_of(literal), metavar=metavar, help=description)
+
+
+def id_argument(description: str) -> Any:
+    """Declare an argument that takes job ids."""
+    return typer.Argument(parser=integer(), metavar="ID", help=description)
+
+
+Queue = Annotated[str, typer.Argument(metavar="QUEUE", help="Queue name.")]
+Payload = Annotated[
+    str | None,
+    typer.Argument(metavar="PAYLOAD", help="A JSON value, or - to read stdin. Default: {}."),
+]
+Role = Annotated[str, typer.Argument(metavar="ROLE", help="An existing database role.")]
+Capabilities = Annotated[
+    list[str],
+    typer.Argument(
+        parser=one_of(Capability), metavar="CAPABILITY", help="producer, worker, observer or admin."
+    ),
+]
+DryRun = Annotated[bool, typer.Option("--dry-run", help="Report the result but change nothing.")]
+Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
+
+
+def confirm(question: str, *, yes: bool) -> None:
+    """Ask for confirmation unless `--yes` was given. Fail if stdin is not a terminal."""
+    if yes:
+        return
+    if not sys.stdin.isatty():
+        raise typer.BadParameter(f"--yes is required when stdin is not a terminal: {question}")
+    typer.confirm(single_line(question), abort=True, err=True)

@@ -1,0 +1,117 @@
+"""Reads payloads from an argument, a file or stdin."""
+
+import json
+import os
+import select
+import shlex
+import stat
+import sys
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, suppress
+
+import typer
+
+from ...client import Client
+from ...client._internal import database_of
+from ...errors import NotAllowed
+from .._output.messages import warn
+from .lines import Limit, numbered_lines, read_text
+from .parsers import Raw, json_value
+
+MAX_PAYLOAD = 268_435_455
+"""The highest `max_payload` that a queue can have."""
+
+
+def payload_limit(
+    connect: Callable[[], AbstractContextManager[Client]], queue: str | None = None
+) -> Limit:
+    """Return the input limit for a queue, or for any queue."""
+
+    def limit() -> int:
+        with connect() as client:
+            try:
+                rows = database_of(client).query("select queue, max_payload from {schema}.queues")
+            except NotAllowed:  # A producer cannot read the view.
+                return MAX_PAYLOAD
+        # White space and escape sequences make the input longer than the stored text.
+        return 4 * max((int(size) for name, size in rows if queue in (None, name)), default=0)
+
+    return limit
+
+
+def read_payload(text: str | None, limit: Limit) -> Raw:
+    """Parse the PAYLOAD argument, reading stdin if it is `-`."""
+    if text is None:
+        if _stdin_has_input():
+            warn("the payload is {}, because stdin is read only if PAYLOAD is -")
+        return Raw("{}")
+    return _parse(read_text("-", limit) if text == "-" else text, "PAYLOAD")
+
+
+def _stdin_has_input() -> bool:
+    """Return whether stdin holds input. It is not read, because a shell loop may share it."""
+    with suppress(OSError, ValueError, AttributeError):  # stdin may be closed or None
+        status = os.fstat(sys.stdin.fileno())
+        if stat.S_ISFIFO(status.st_mode):
+            poll = select.poll()
+            poll.register(sys.stdin)
+            return any(events & select.POLLIN for _, events in poll.poll(0))
+        return stat.S_ISREG(status.st_mode) and status.st_size > 0
+    return False
+
+
+def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
+    """Parse each non-blank line of a file or stdin. The keys are locations, such as `line 3`."""
+    payloads: dict[str, Raw] = {}
+    for number, line in numbered_lines(file, limit):
+        location = f"line {number}"
+        try:
+            payloads[location] = _parse(line, location)
+        except typer.BadParameter as error:
+            if not payloads and _is_incomplete(line):
+                command = _jq(".[]" if line.lstrip().startswith("[") else ".", file)
+                error.message = (
+                    "the value is incomplete. --many reads JSON Lines, which has one value on "
+                    f"each line. Convert the input with: {command}"
+                )
+            raise
+    if len(payloads) == 1 and line.lstrip().startswith("["):
+        warn(
+            "the input is one array, so it becomes one job. For one job per element, convert it "
+            f"to JSON Lines with: {_jq('.[]', file)}"
+        )
+    return payloads
+
+
+def _is_incomplete(line: str) -> bool:
+    try:
+        json.loads(line, parse_int=str)
+    except (json.JSONDecodeError, RecursionError) as error:
+        return getattr(error, "pos", None) == len(line)
+    return False
+
+
+def _jq(expression: str, file: str) -> str:
+    return f"jq -c '{expression}'" + ("" if file == "-" else f" {shlex.quote(file)}")
+
+
+def _parse(text: str, location: str) -> Raw:
+    try:
+        return json_value(text)
+    except typer.BadParameter as error:
+        raise typer.BadParameter(error.message, param_hint=location) from error
+
+
+def field_values(payloads: Mapping[str, Raw], field: str, option: str) -> list[str]:
+    """Return the value of a top-level string or number field of each payload."""
+    keys = []
+    for location, payload in payloads.items():
+        # Keep numbers exactly as they were written.
+        value = json.loads(payload.text, parse_float=str, parse_int=str)
+        key = value.get(field) if isinstance(value, dict) else None
+        if not isinstance(key, str):
+            raise typer.BadParameter(
+                f"{location} has no string or number field named {field}", param_hint=option
+            )
+        keys.append(key)
+    return keys

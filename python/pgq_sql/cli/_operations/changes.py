@@ -1,0 +1,133 @@
+"""Changes a list of objects in one transaction, or jobs in batches, and reports changes."""
+
+import sys
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, TypeVar
+
+from ...client import Client
+from ...client._internal import database_of
+from ...filters import JobFilter
+from ...words import JobAction
+from .._command import Invocation, Result
+from .._input.options import confirm
+from .._output.messages import progress, warn
+from .._output.tables import Table
+from .._output.values import escape, pluralize, single_line
+
+Key = TypeVar("Key", int, str)
+
+BATCH = 1000
+SUCCESS: dict[JobAction, str] = {
+    "cancel": "cancelled",
+    "promote": "promoted",
+    "suspend": "suspended",
+    "resume": "resumed",
+    "redrive": "redriven",
+    "discard": "discarded",
+}
+
+
+def call_for_each(
+    client: Client, method: str, keys: Sequence[Key], **options: object
+) -> dict[Key, Any]:
+    """Call a client method for each key in one transaction, and return the result for each key.
+
+    A router commits each call. If a call fails there, a warning names the keys that were changed.
+    """
+    results: dict[Key, Any] = {}
+    commits_each = len(keys) > 1 and client.is_router()
+    try:
+        with database_of(client).transaction() as conn:
+            # A fixed lock order prevents deadlocks between concurrent commands.
+            for key in sorted(set(keys)):
+                results[key] = getattr(client, method)(key, conn=conn, **options)
+    except BaseException:
+        if commits_each and results:
+            warn(f"the router has committed the change for {', '.join(map(str, results))}")
+        raise
+    return {key: results[key] for key in keys}
+
+
+def changes(kind: str, results: Mapping[str, bool], if_changed: str, otherwise: str) -> Result:
+    """Report whether each queue or schedule was changed."""
+    key = "queue" if kind == "queue" else "name"
+    return Result(
+        [{key: name, "changed": changed} for name, changed in results.items()],
+        (
+            f'{kind} "{escape(name)}" {if_changed if changed else otherwise}'
+            for name, changed in results.items()
+        ),
+    )
+
+
+def record_counts(counts: Mapping[str, int]) -> Table:
+    """Return a table of the records that an import or a move has created."""
+    return Table(("item", "count"), [pair for pair in counts.items() if pair[1]])
+
+
+def capabilities_changed(role: str, action: str, capabilities: list[str]) -> Result:
+    """Report the capabilities that were granted or revoked."""
+    text = f'role "{single_line(role)}": {action} {", ".join(capabilities)}'
+    return Result({"role": role, action: capabilities}, text)
+
+
+def change_matching(
+    ctx: Invocation,
+    action: JobAction,
+    job_filter: JobFilter,
+    *,
+    dry_run: bool,
+    n: int | None = None,
+    cascade: bool = False,
+    confirmed: bool = True,
+) -> Result:
+    """Change the jobs that match a filter, one transaction per batch, and count the outcomes."""
+    client, success = ctx.client, SUCCESS[action]
+
+    def run(total: int | None, *, dry_run: bool) -> Counter[str]:
+        counts = Counter({success: 0})
+        try:
+            with progress("found" if dry_run else success, total, quiet=ctx.as_json) as show:
+                for outcomes in _batches(client, action, job_filter, n, dry_run, cascade):
+                    counts.update(outcomes)
+                    show(counts.total())
+        except BaseException:
+            if counts[success] and not dry_run:
+                done = pluralize(counts[success], "job")
+                print(f"Stopped with at least {done} already {success}.", file=sys.stderr)
+            raise
+        return counts
+
+    total = None
+    if not dry_run and (not confirmed or (sys.stderr.isatty() and not ctx.as_json)):
+        expected = run(None, dry_run=True)
+        total = expected.total()
+        confirm(f"Permanently {action} {pluralize(expected[success], 'job')}?", yes=confirmed)
+    counts = run(total, dry_run=dry_run)
+    lines = []
+    for outcome, count in counts.items():
+        result = outcome if outcome == success else f"left unchanged: {outcome}"
+        lines.append(f"{pluralize(count, 'job')} {'would be ' if dry_run else ''}{result}")
+    return Result(counts, lines, failed=bool(counts.keys() - {success, "skipped"}))
+
+
+def _batches(
+    client: Client,
+    action: JobAction,
+    job_filter: JobFilter,
+    n: int | None,
+    dry_run: bool,
+    cascade: bool,
+) -> Iterator[list[str]]:
+    """Yield the outcomes of each batch, until there is no batch left or `n` jobs have one."""
+    cursor = None
+    seen: set[int] = set()  # several batches can report the same member of a tree
+    while (size := BATCH if n is None else min(BATCH, n - len(seen))) > 0:
+        batch = client.change_jobs(
+            action, job_filter, cursor=cursor, n=size, dry_run=dry_run, cascade=cascade
+        )
+        yield [job.outcome for job in batch if job.job_id not in seen]
+        seen.update(job.job_id for job in batch)
+        if not batch or (cursor := batch[0].next_cursor) is None:
+            return

@@ -1,0 +1,68 @@
+"""Reads for the commands that also work on schema release 0001. No other module checks for it.
+
+A function returns an empty result if the schema lacks the feature, or if the role has only the
+privileges of release 0001.
+"""
+
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any, TypeVar
+
+from psycopg.errors import UndefinedTable
+
+from ...client import Client
+from ...client._internal import database_of
+from ...errors import NotAllowed, VersionMismatch
+from ...models import FailedAttempt, JobState, LetterCount, WaitReason
+
+T = TypeVar("T")
+
+
+def _if_available(read: Callable[[], T], otherwise: T) -> T:
+    try:
+        return read()
+    except (VersionMismatch, UndefinedTable, NotAllowed):
+        return otherwise
+
+
+def dead_letters(client: Client) -> list[LetterCount]:
+    """Count the dead letters of each queue."""
+    return _if_available(client.count_dead_letters, [])
+
+
+def job_details(
+    client: Client, job_id: int
+) -> tuple[list[FailedAttempt], list[str], list[WaitReason]]:
+    """Return a job's failed attempts, its external ids, and the reasons why it is waiting."""
+    return (
+        _if_available(lambda: client.get_job_errors(job_id), []),
+        _if_available(lambda: client.get_external_ids(job_id), []),
+        _if_available(lambda: client.explain_job(job_id), []),
+    )
+
+
+def shard_number(client: Client) -> int | None:
+    """Return the installation's shard number. A router has none."""
+    return _if_available(client.shard_number, None)
+
+
+def queue_options(client: Client) -> dict[str, dict[str, object]]:
+    """Return the options that are set, by queue."""
+    query = (
+        "select queue, name, value, case name when 'max_run_time'"
+        " then extract(epoch from (value ->> 0)::interval)::double precision end"
+        " from {schema}.queue_options order by name"
+    )
+    rows: list[Any] = _if_available(lambda: database_of(client).query(query), [])
+    options: dict[str, dict[str, object]] = {}
+    for queue, name, value, seconds in rows:
+        setting = value if seconds is None else timedelta(seconds=seconds)
+        options.setdefault(queue, {})[name] = setting
+    return options
+
+
+def find_jobs(client: Client, job_filter: Any, after: int, n: int) -> list[JobState]:
+    """Return a page of jobs. This fails on release 0001 if its `list_jobs` lacks a filter key."""
+    if job_filter.keys() <= {"queue", "state", "worker", "payload_has"}:
+        return client.list_jobs(**job_filter, after=after, n=n)
+    return client.find_jobs(job_filter, after=after, n=n)

@@ -1,0 +1,70 @@
+"""Serves the dashboard, for `pgq web` and `pgq demo --web`."""
+
+import os
+import signal
+import socket
+import sys
+from contextlib import suppress
+from importlib import import_module
+from typing import Annotated, Any
+
+import typer
+
+from .._input.options import integer_option
+from .._output.messages import FAILED, fail
+from .._output.values import print_json
+
+HOST, PORT = "127.0.0.1", 8642
+PASSWORD = "PGQ_WEB_PASSWORD"  # noqa: S105
+
+Port = Annotated[int, integer_option("The dashboard's port, or 0 for any.", minimum=0)]
+
+
+def listen(host: str, port: int) -> socket.socket:
+    """Check that the dashboard can be served at this address, and return a listening socket."""
+    try:
+        import_module("uvicorn")
+        from ...web._security import is_loopback
+    except ModuleNotFoundError as error:
+        fail(f"the dashboard needs {error.name}: pip install 'pgq_sql[web]'", FAILED)
+    if os.environ.get(PASSWORD) == "":
+        raise typer.BadParameter(f"the variable {PASSWORD} is empty")
+    if PASSWORD not in os.environ and not is_loopback(host):
+        raise typer.BadParameter(f'--host "{host}" is not a loopback address: set {PASSWORD}')
+    if port > 65535:
+        raise typer.BadParameter(f"--port must be at most 65535, not {port}")
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    try:
+        listener = socket.create_server((host, port), family=family)
+    except OSError as error:
+        fail(f"cannot listen on --port {port}: {error.strerror}", FAILED)
+    # asyncio sets this only on its own sockets. Without it, each response is delayed by 40 ms.
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return listener
+
+
+def serve(listener: socket.socket, dsn: str, as_json: bool, **options: Any) -> None:
+    """Print the URL, and serve `create_app(dsn, **options)` until SIGINT or SIGTERM."""
+    import uvicorn
+
+    from ...web import create_app
+    from ...web._security import loopback_auth
+
+    password = os.environ.get(PASSWORD)
+    auth = None if password else loopback_auth
+    try:
+        app = create_app(dsn, password=password, auth=auth, **options)
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
+    config = uvicorn.Config(app, log_level="warning", ws="none", timeout_graceful_shutdown=10)
+    host, port = listener.getsockname()[:2]
+    url = f"http://[{host}]:{port}/" if ":" in host else f"http://{host}:{port}/"
+    # uvicorn raises the signal again after it stops, which must not skip the caller's cleanup.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with suppress(KeyboardInterrupt):
+        if as_json:
+            print_json({"url": url})
+        else:
+            print(f"The dashboard is at {url} (Ctrl-C stops it)")
+        sys.stdout.flush()
+        uvicorn.Server(config).run([listener])

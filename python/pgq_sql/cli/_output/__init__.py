@@ -1,0 +1,1 @@
+"""What commands print: values and tables on stdout, and messages on stderr."""

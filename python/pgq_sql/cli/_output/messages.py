@@ -1,0 +1,99 @@
+"""Prints errors, warnings, notes and progress bars to stderr, and defines the exit codes."""
+
+import re
+import shlex
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from typing import NoReturn
+
+import psycopg
+
+from ..._schema import _install
+from ...errors import QueueNotFound
+from ...models import LetterCount
+from .values import format_count, single_line
+
+FAILED, USAGE, UNREACHABLE = 1, 2, 3
+NO_QUEUES = "no queues yet; create one with: pgq create NAME"
+
+
+def fail(message: str, code: int) -> NoReturn:
+    """Print a one-line error and exit with the given code."""
+    print(f"pgq: {single_line(message)}", file=sys.stderr)
+    sys.exit(code)
+
+
+def warn(message: str) -> None:
+    """Print a one-line warning."""
+    print(f"pgq: warning: {single_line(message)}", file=sys.stderr)
+
+
+def format_error(error: BaseException) -> str:
+    """Format an error's message, detail and hint as one line."""
+    diag = getattr(error, "diag", None)
+    detail = getattr(error, "detail", None) or getattr(diag, "message_detail", None)
+    line = _install.with_hint(error)
+    if not detail:
+        return line
+    message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
+    rest = line.removeprefix(message).removeprefix(".").strip()
+    if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
+        rest = f"Create it with: pgq create {shlex.quote(name[1])}"
+    return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
+
+
+def is_unreachable(error: BaseException) -> bool:
+    """Return whether the error is a connection failure or a server shutdown."""
+    if isinstance(error, _install.Unreachable):
+        return True
+    code = getattr(error, "sqlstate", None)
+    return isinstance(error, psycopg.OperationalError) and (
+        code is None or code.startswith(("08", "57P"))
+    )
+
+
+def print_note(text: str) -> None:
+    """Print a line to stderr, after any buffered output."""
+    sys.stdout.flush()
+    print(text, file=sys.stderr)
+
+
+def note_dead_letters(
+    counts: Iterable[LetterCount], queue: str | None, hint: str = "See: pgq jobs"
+) -> None:
+    """Report the dead letters from or in a queue. The dead-letter queue's name follows `hint`."""
+    for letters in counts:
+        name = letters.dead_letter_queue
+        if queue in (None, letters.origin, name) and (letters.count or not letters.exact):
+            print_note(
+                f"{letters.origin} has {format_count(letters)} dead in the dead-letter queue"
+                f" {name}. {hint} {name}"
+            )
+
+
+@contextmanager
+def progress(label: str, total: int | None, *, quiet: bool) -> Iterator[Callable[[int], None]]:
+    """Show a progress bar if stderr is a terminal. Yields a function that sets the count."""
+    if quiet or not sys.stderr.isatty():
+        yield lambda _: None
+        return
+    from rich import progress as rich
+    from rich.console import Console
+
+    bar_columns = (rich.BarColumn(), rich.MofNCompleteColumn())
+    with rich.Progress(
+        rich.TextColumn("{task.description}"),
+        *(bar_columns if total is not None else (rich.SpinnerColumn(),)),
+        rich.TimeElapsedColumn(),
+        console=Console(stderr=True, highlight=False),
+        redirect_stdout=False,  # stdout may be a pipe or a file
+        transient=True,
+    ) as bar:
+        task = bar.add_task(label, total=total)
+
+        def show(count: int) -> None:
+            text = label if total is not None else f"{label}: {count:,}"
+            bar.update(task, completed=count, description=text)
+
+        yield show
