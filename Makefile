@@ -86,9 +86,10 @@ sql: $(VENV)/.installed-dev ## build the installation files and the Python descr
 sync: $(VENV)/.installed-dev ## generate the synchronous client from the asynchronous one
 	$(BIN)/python tools/build_sync.py
 
-reference: $(VENV)/.installed-dev ## generate the SQL and Python reference pages
+reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line reference pages
 	$(BIN)/python tools/build_reference.py
 	$(BIN)/python tools/build_python_reference.py
+	$(BIN)/python tools/build_cli_reference.py
 
 freeze: $(VENV)/.installed-dev ## make the current release's files immutable
 	$(BIN)/python tools/build_sql.py --freeze

@@ -56,6 +56,11 @@ CHECKS = (
         python("tools/build_python_reference.py", "--check"),
         "make reference",
     ),
+    Check(
+        "CLI reference is fresh",
+        python("tools/build_cli_reference.py", "--check"),
+        "make reference",
+    ),
     Check("build is fresh", python("tools/build_sql.py", "--check"), "make sql"),
     Check("pgspot", python("tools/spot.py"), "qualify the names that it reports"),
 )

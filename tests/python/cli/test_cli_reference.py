@@ -1,58 +1,60 @@
-"""docs/reference/cli.md covers every command and option."""
+"""The generated reference covers every command and option, and its notes name no others."""
 
 import re
 
 import pytest
 import typer
 
+from build_cli_reference import NOTES, render
 from pgq_sql.cli import app
-from support.servers import ROOT
 
-PAGE = (ROOT / "docs/reference/cli.md").read_text()
-COMMANDS = typer.main.get_command(app).commands
-
-
-def section(name):
-    """Return a command's section of the page."""
-    _, _, rest = PAGE.partition(f"\n## {name}\n")
-    return rest.partition("\n## ")[0]
+COMMANDS = dict(typer.main.get_command(app).commands)
+COMMANDS |= {
+    f"{name} {word}": subcommand
+    for name, command in COMMANDS.items()
+    for word, subcommand in getattr(command, "commands", {}).items()
+}
 
 
-def options(name):
-    """Return the flags of a command's options, except those that all commands share."""
-    common = {"schema", "help", "as_json"} | ({"dsn"} if name != "demo" else set())
-    command = COMMANDS[name]
-    params = [*command.params]
-    for subcommand in getattr(command, "commands", {}).values():
-        params += subcommand.params
-    found = [item for item in params if item.name not in common]
-    return [
-        [*item.opts, *item.secondary_opts] for item in found if item.param_type_name == "option"
-    ]
+@pytest.fixture(scope="module")
+def sections():
+    _, *parts = re.split(r"^###? (.*)\n", render(NOTES.read_text()), flags=re.MULTILINE)
+    return dict(zip(parts[::2], parts[1::2], strict=True))
 
 
-def test_the_reference_has_every_command():
-    named = re.findall(r"^## (.*)$", PAGE, re.MULTILINE)
-    assert set(COMMANDS) <= set(named)
-    assert set(named) - set(COMMANDS) == {"All commands", "Exit codes"}
+def flags(command):
+    options = [item for item in command.params if item.param_type_name == "option"]
+    return {flag for item in options for flag in (*item.opts, *item.secondary_opts)}
+
+
+def named_flags(text):
+    return set(re.findall(r"`(--?[a-z][a-z-]*)", text))
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_the_reference_has_every_option(name):
-    text = section(name) + (section("create") if name == "alter" else "")
-    filters = PAGE.partition("\n### Filters\n")[2].partition("\n#")[0]
-    described = text + (filters if "(#filters)" in text else "")
-    missing = [item for names in options(name) for item in names if f"`{item}" not in described]
-    assert missing == []
-    known = {item for names in options(name) for item in names} | {"--dsn", "--schema", "--json"}
-    assert set(re.findall(r"`(--?[a-z][a-z-]*)", text)) <= known
+def test_a_section_has_exactly_the_options_of_its_command(sections, name):
+    text, own = sections[name], flags(COMMANDS[name])
+    common = {"--dsn", "--schema", "--json"}
+    filters = named_flags(sections["Filters"]) if "(#filters)" in text else set()
+    # A reference to another command names only the first spelling of each option.
+    described = {flag.replace("--no-", "--") for flag in named_flags(text) | filters | common}
+    assert {flag.replace("--no-", "--") for flag in own} <= described
+    assert named_flags(text) <= own | common
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("## purge\n", "## empty\n", "unknown commands: empty"),
+        ("@option --cascade ", "@option --recursive ", "unknown options: --recursive"),
+    ],
+)
+def test_a_note_for_something_that_does_not_exist_is_rejected(old, new, message):
+    with pytest.raises(ValueError, match=message):
+        render(NOTES.read_text().replace(old, new))
 
 
 def test_every_command_supports_json():
-    subcommands = [
-        item for command in COMMANDS.values() for item in getattr(command, "commands", {}).values()
+    assert [name for name, command in COMMANDS.items() if "--json" not in flags(command)] == [
+        "router"
     ]
-    assert len(subcommands) == 14
-    for command in [*COMMANDS.values(), *subcommands]:
-        if getattr(command, "invoke_without_command", True):
-            assert "as_json" in {item.name for item in command.params}, command.name

@@ -1,0 +1,166 @@
+"""Generate docs/reference/cli.md from the commands and from cli_reference.md.
+
+That file has the general part of the page, followed by a section of notes for each command that
+needs one. The generator replaces or consumes the lines that start with `@`:
+
+* `@commands`, `@common` and `@filters` are the tables of commands, common options and filters.
+* `@option FLAG TEXT` adds text to the description of an option in the same section.
+* `@like COMMAND` refers to another command for the options that both have.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, get_args
+
+import typer
+
+from pgq_sql.cli import app
+
+ROOT = Path(__file__).resolve().parents[1]
+NOTES = ROOT / "tools" / "cli_reference.md"
+PAGE = ROOT / "docs" / "reference" / "cli.md"
+FIX = "make reference"
+
+HEAD = """\
+<!-- Written by tools/build_cli_reference.py: edit the commands or tools/cli_reference.md, \
+then `make reference`. -->
+"""
+METAVARS = {float: "FLOAT", int: "INTEGER", Path: "PATH"}
+"""The placeholder for an option that declares none, by its type. Other options take TEXT."""
+
+Options = dict[str, tuple[str, str]]
+"""The spelling and the description of each option, by its first flag."""
+
+
+def render(notes: str) -> str:
+    """Return the text of the page. Raise ValueError if a note is for nothing that exists."""
+    commands = dict(_walk(typer.main.get_command(app)))
+    options = {name: _options(command) for name, command in commands.items()}
+    common = options["queues"]
+    filters = _without(options["suspend"], common)
+    del filters["--dry-run"]
+
+    general, _, rest = notes.partition("\n<!-- Commands -->\n")
+    _, *parts = re.split(r"^## (.*)\n", rest, flags=re.MULTILINE)
+    sections = dict(zip(parts[::2], parts[1::2], strict=True))
+    if unknown := sections.keys() - commands.keys():
+        raise ValueError(f"there are notes for unknown commands: {', '.join(sorted(unknown))}")
+
+    general = general.replace("@commands", _index(commands))
+    for directive, shared in (("@common", common), ("@filters", filters)):
+        block = re.search(rf"^{directive}\n(?:@option .*\n)*", general, re.MULTILINE)
+        assert block is not None
+        general = general.replace(block[0], _table(shared, block[0]) + "\n")
+
+    blocks = [general.strip()]
+    for name, command in commands.items():
+        text = sections.get(name, "")
+        own = _without(options[name], common)
+        blocks += [f"{'###' if ' ' in name else '##'} {name}", *_introduction(name, command)]
+        if (others := _without(own, filters)) != own:
+            own = others
+            blocks.append("The command takes a [filter](#filters).")
+        if like := re.search(r"^@like (.*)$", text, re.MULTILINE):
+            others = _without(own, options[like[1]])
+            flags = ", ".join(f"`{flag}`" for flag in own if flag not in others)
+            blocks.append(f"These options work as for [{like[1]}](#{like[1]}): {flags}.")
+            own = others
+        blocks += [_table(own, text), re.sub(r"^@.*\n", "", text, flags=re.MULTILINE).strip()]
+    return HEAD + "\n\n".join(filter(None, blocks)) + "\n"
+
+
+def _walk(group: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    for name, command in getattr(group, "commands", {}).items():
+        yield prefix + name, command
+        yield from _walk(command, f"{prefix}{name} ")
+
+
+def _index(commands: dict[str, Any]) -> str:
+    panels: dict[str, list[str]] = {}
+    for name, command in commands.items():
+        if " " not in name:
+            panels.setdefault(command.rich_help_panel, []).append(f"[{name}](#{name})")
+    rows = (f"| {panel} | {', '.join(links)} |" for panel, links in panels.items())
+    return "\n".join(["| Purpose | Commands |", "|---|---|", *rows])
+
+
+def _introduction(name: str, command: Any) -> Iterator[str]:
+    """Yield a command's description, and then its usage if it has arguments."""
+    yield inspect.cleandoc(command.help)
+    words, lines = [f"pgq {name}"], []
+    for one in command.params:
+        if one.param_type_name == "argument":
+            label = (one.metavar or one.name.upper()).rstrip(".")
+            words.append((label if one.required else f"[{label}]") + "..." * (one.nargs == -1))
+            # A help text such as "Queue name." would only repeat the label.
+            if not re.fullmatch(r"\w+ (name|id)s?\.", one.help):
+                lines.append(f"* `{label}`: {_description(one)}")
+    if len(words) > 1:
+        yield from (f"`{' '.join(words)}`", "\n".join(lines))
+
+
+def _options(command: Any) -> Options:
+    found = {}
+    for one in command.params:
+        if one.param_type_name == "option":
+            flags = [*one.opts, *one.secondary_opts]
+            if not one.is_flag:
+                annotation = inspect.signature(command.callback).parameters[one.name].annotation
+                kind = get_args(annotation)[0]
+                flags[-1] += f" {one.metavar or METAVARS.get((*get_args(kind), kind)[0], 'TEXT')}"
+            found[one.opts[0]] = ", ".join(f"`{flag}`" for flag in flags), _description(one)
+    return found
+
+
+def _description(parameter: Any) -> str:
+    text: str = re.sub(
+        r"(?<![\w-])--[a-z]+(?:-[a-z]+)*|(?<= )-n\b|PG[A-Z_*]+|@\w+|@>", r"`\g<0>`", parameter.help
+    )
+    if parameter.required and parameter.param_type_name == "option":
+        text += (
+            f" Required unless `{parameter.envvar}` is set." if parameter.envvar else " Required."
+        )
+    elif parameter.envvar:
+        text += f" The variable `{parameter.envvar}` overrides the default."
+    if parameter.default:
+        text += (
+            f" Default: `{parameter.opts[0] if parameter.default is True else parameter.default}`."
+        )
+    return text
+
+
+def _without(options: Options, shared: Options) -> Options:
+    """Return the options that `shared` lacks or describes differently."""
+    return {flag: one for flag, one in options.items() if shared.get(flag) != one}
+
+
+def _table(options: Options, notes: str) -> str:
+    added = dict(re.findall(r"^@option (\S+) (.*)$", notes, re.MULTILINE))
+    if unknown := added.keys() - options.keys():
+        raise ValueError(f"there are notes for unknown options: {', '.join(sorted(unknown))}")
+    rows = [
+        f"| {spelling} | {f'{description} {added[flag]}' if flag in added else description} |"
+        for flag, (spelling, description) in options.items()
+    ]
+    return "\n".join(["| Option | Description |", "|---|---|", *rows]) if rows else ""
+
+
+def main(arguments: list[str]) -> int:
+    """Write the page, or with --check fail if it is out of date."""
+    page = render(NOTES.read_text())
+    if "--check" not in arguments:
+        PAGE.write_text(page)
+        print(f"wrote {PAGE.relative_to(ROOT)}")
+    elif PAGE.read_text() != page:
+        print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
