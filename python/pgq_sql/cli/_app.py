@@ -3,6 +3,7 @@
 import io
 import os
 import sys
+from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
@@ -97,7 +98,7 @@ class _LazyCommands(Mapping[str, Any]):
 
 class _LazyGroup(TyperGroup):
     def __init__(self, **settings: Any) -> None:
-        settings["commands"] = _LazyCommands()
+        settings["commands"] = ChainMap(settings["commands"], cast("Any", _LazyCommands()))
         super().__init__(**settings)
 
 
@@ -143,8 +144,7 @@ def main() -> None:
         try:
             sys.stdout.flush()
         except BrokenPipeError:
-            # The reader closed the pipe. Redirect stdout so that the flush at exit does not fail
-            # too.
+            # The reader closed the pipe. Redirect stdout, or the flush at exit would also fail.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             sys.exit(FAILED)
 

@@ -18,21 +18,14 @@ from ._output.messages import FAILED
 from ._output.tables import Table
 from ._output.values import print_json
 
+_DSN = typer.Option(envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables.")
+_SCHEMA = typer.Option(help="Schema in which pgq_sql is installed.")
+_JSON = typer.Option("--json", help="Print the result as one JSON document.")
+
 COMMON_OPTIONS: dict[str, tuple[object, object]] = {
-    "dsn": (
-        Annotated[
-            str,
-            typer.Option(
-                envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables."
-            ),
-        ],
-        "",
-    ),
-    "schema": (Annotated[str, typer.Option(help="Schema in which pgq_sql is installed.")], SCHEMA),
-    "as_json": (
-        Annotated[bool, typer.Option("--json", help="Print the result as one JSON document.")],
-        False,
-    ),
+    "dsn": (Annotated[str, _DSN], ""),
+    "schema": (Annotated[str, _SCHEMA], SCHEMA),
+    "as_json": (Annotated[bool, _JSON], False),
 }
 """The annotation and the default of each option that all commands have."""
 

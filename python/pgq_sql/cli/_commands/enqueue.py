@@ -61,26 +61,20 @@ def enqueue(
     """Add a job to a queue, or several jobs with --many."""
     if many is not None and payload is not None:
         raise typer.BadParameter("cannot be combined with --many", param_hint="PAYLOAD")
-    if "dedup_key" in options and (many is not None or dedup_field is not None):
-        raise typer.BadParameter(
-            "cannot be combined with --many or --dedup-field", param_hint="--dedup-key"
-        )
-    if "external_id" in options and (many is not None or external_id_field is not None):
-        raise typer.BadParameter(
-            "cannot be combined with --many or --external-id-field", param_hint="--external-id"
-        )
-    if "group_key" in options and group_field is not None:
-        raise typer.BadParameter("cannot be combined with --group-field", param_hint="--group-key")
+    fields = (
+        ("dedup_key", dedup_field, "--dedup-field"),
+        ("external_id", external_id_field, "--external-id-field"),
+        ("group_key", group_field, "--group-field"),
+    )
+    for name, field, flag in fields:
+        is_unique = name != "group_key"  # several jobs cannot share the value
+        if name in options and (field is not None or (is_unique and many is not None)):
+            reason = f"cannot be combined with {'--many or ' if is_unique else ''}{flag}"
+            raise typer.BadParameter(reason, param_hint="--" + name.replace("_", "-"))
     limit = payload_limit(ctx.connect, queue)
     given = {"PAYLOAD": read_payload(payload, limit)} if many is None else read_lines(many, limit)
     per_job = {
-        name: field_values(given, field, flag)
-        for name, field, flag in (
-            ("dedup_key", dedup_field, "--dedup-field"),
-            ("group_key", group_field, "--group-field"),
-            ("external_id", external_id_field, "--external-id-field"),
-        )
-        if field is not None
+        name: field_values(given, field, flag) for name, field, flag in fields if field is not None
     }
     if many is not None:
         results = _enqueue_batches(ctx, queue, given, per_job, options)

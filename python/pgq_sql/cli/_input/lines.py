@@ -3,8 +3,6 @@
 The text is UTF-8, UTF-16 or UTF-32, regardless of the locale. Lines end with LF, CRLF or CR.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import json
