@@ -16,6 +16,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from pgq_sql._schema._versions import PACKAGE
 from support import catalog, web
 from support.install_methods import NEWEST, Done, run
 from support.servers import ROOT, Server
@@ -155,7 +156,7 @@ def test_package_contents(packages: Packages) -> None:
     assert {"pgq_sql/py.typed", "_pgq_sql_pytest.py"} <= files
     assert {path.partition("/")[0] for path in files} == {
         "_pgq_sql_alembic.py",
-        *("pgq_sql", "pgq_sql-0.2.0.dist-info", "_pgq_sql_pytest.py"),
+        *("pgq_sql", f"pgq_sql-{PACKAGE}.dist-info", "_pgq_sql_pytest.py"),
     }
     with tarfile.open(packages.archive) as archive:
         sources = {name.partition("/")[2] for name in archive.getnames()}
