@@ -19,13 +19,18 @@ def private(server_programs):
         yield private
 
 
+@pytest.fixture(scope="module")
+def private_template(private):
+    with private.server.database(prefix="pgq_template") as name:
+        install(private.server.dsn(name, private.server.owner))
+        yield name
+
+
 @pytest.fixture
-def private_database(private):
-    """The URI of a freshly installed database on the private server."""
-    with private.server.database() as name:
-        dsn = private.server.dsn(name, private.server.owner)
-        install(dsn)
-        yield dsn
+def private_database(private, private_template):
+    """The URI of a new database with the schema on the private server."""
+    with private.server.database(private_template) as name:
+        yield private.server.dsn(name, private.server.owner)
 
 
 @pytest.fixture

@@ -101,23 +101,21 @@ def test_install_into_an_existing_empty_schema(empty_database: str, empty: Conne
     assert catalog.read(empty)["version_table"] == [NEWEST]
 
 
-def test_removal_keeps_other_objects(empty_database: str, empty: Connection) -> None:
-    pgq(empty_database, "migrate")
-    empty.execute("create table pgq_sql.theirs (id int)")
-    pgq(empty_database, "migrate", "--downgrade", "--to", "base")
+def test_removal_keeps_other_objects(database: str, conn: Connection) -> None:
+    conn.execute("create table pgq_sql.theirs (id int)")
+    pgq(database, "migrate", "--downgrade", "--to", "base")
     left = "select relname from pg_class where relnamespace = 'pgq_sql'::regnamespace"
-    assert empty.execute(left).fetchall() == [("theirs",)]
+    assert conn.execute(left).fetchall() == [("theirs",)]
 
 
 def test_removal_fails_if_other_objects_depend_on_the_queue(
-    empty_database: str, empty: Connection
+    database: str, conn: Connection
 ) -> None:
-    pgq(empty_database, "migrate")
-    before = catalog.read(empty)
-    empty.execute("create view public.theirs as select * from pgq_sql.queues")
-    result = pgq(empty_database, "migrate", "--downgrade", "--to", "base", fails=True)
+    before = catalog.read(conn)
+    conn.execute("create view public.theirs as select * from pgq_sql.queues")
+    result = pgq(database, "migrate", "--downgrade", "--to", "base", fails=True)
     assert "other objects depend on it" in result.err
-    assert catalog.read(empty) == before
+    assert catalog.read(conn) == before
 
 
 def test_removal_revokes_grants(server: Server, database: str, conn: Connection) -> None:

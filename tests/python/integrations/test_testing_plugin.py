@@ -133,7 +133,16 @@ class TestServerSelection:
     @pytest.fixture(autouse=True)
     def inner_test(self, pytester, monkeypatch):
         monkeypatch.setattr(_launcher, "_candidates", list)
-        pytester.makepyfile("def test(pgq_server, pgq_client): assert 'here' in pgq_server")
+        pytester.makepyfile("""
+            import pytest
+
+            @pytest.fixture(scope="session")
+            def pgq_migrate():  # selecting a server does not need the schema
+                return lambda dsn: None
+
+            def test(pgq_server, pgq_database):
+                assert "here" in pgq_server
+        """)
 
     @pytest.fixture
     def dsn(self, server):
