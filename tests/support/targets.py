@@ -22,18 +22,22 @@ FULL = (
     # These files start servers or interpreters, wait on timers, or run thousands of statements.
     "cli/test_demo.py",
     "client/test_client_versions.py",
+    "client/test_driver_values.py",
     "client/test_encodings.py",
     "schema/test_arguments.py",
     "schema/test_cron.py",
     "schema/test_dedup_windows.py",
     "schema/test_epoch.py",
+    "schema/test_explain.py",
     "schema/test_inspection_cost.py",
     "tooling/test_build.py",
     "tooling/test_launcher.py",
     "worker/test_leaks.py",
+    "worker/test_network_lost_responses.py",
     "worker/test_network_unresponsive.py",
     "worker/test_real_handlers.py",
     "worker/test_unusual_exceptions.py",
+    "worker/test_worker_neighbours.py",
 )
 """Tests outside these paths are quick. The markers `quick` and `full` make exceptions."""
 
@@ -41,14 +45,11 @@ VERSIONED = (
     "races",
     "schema",
     "client/test_client_errors.py",
-    "client/test_default_isolation.py",
     "faults/test_crashes.py",
     "faults/test_failover.py",
-    "faults/test_privileges.py",
     "faults/test_unlogged.py",
     "install/test_install.py",
     "install/test_replication.py",
-    "install/test_restore.py",
     "install/test_storage.py",
     "install/test_upgrade_live.py",
     "router/test_router_parity.py",
@@ -57,7 +58,7 @@ VERSIONED = (
 )
 """Every file that reads the server's version is versioned too, so it cannot be forgotten here.
 
-The marker `one_version` leaves out cases that differ from another case only in the client program.
+The marker `one_version` leaves out a case whose SQL another case of the same test also runs.
 """
 
 _READS_THE_VERSION = re.compile(r"\bserver[._]version")

@@ -8,6 +8,7 @@ from functools import cache
 from typing import Any
 
 import psycopg
+import pytest
 
 from pgq_sql._schema import _install, _releases
 from support.install_methods import NEWEST, pgq
@@ -19,6 +20,14 @@ OLDER = _releases.path()[1:-1]
 """The releases before the newest one."""
 
 PREVIOUS = OLDER[-1]
+
+
+def release_cases(first, *others):
+    """Return test parameters for releases. CI repeats only the first on a second server.
+
+    An upgrade from the oldest release runs the statements of all later ones.
+    """
+    return [first, *(pytest.param(release, marks=pytest.mark.one_version) for release in others)]
 
 
 @cache

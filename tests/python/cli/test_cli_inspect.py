@@ -86,12 +86,6 @@ def test_queues_shows_options(database, client, conn):
     assert stored.fetchall() == [("600 seconds",)]
 
 
-def test_infinite_keep_done_names_the_server_version(database, client, server):
-    old = server.version < 170000
-    result = pgq(database, "alter", "idle", "--keep-done", "forever", fails=old)
-    assert ("requires PostgreSQL 17" in result.err) == old
-
-
 def test_infinite_retention(database, client):
     client.alter_queue("idle", keep_dead=timedelta.max)
     assert pgq_json(database, "queues")[0]["keep_dead"] == "infinity"

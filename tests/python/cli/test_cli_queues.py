@@ -23,6 +23,12 @@ def test_create_and_alter_take_the_same_flags(database, client, conn):
     assert conn.execute(SETTINGS).fetchone() == ("linear 1.5 [0.5,1.0] 01:00:00 short t",)
 
 
+def test_infinite_keep_done_names_the_server_version(database, client, server):
+    old = server.version < 170000
+    result = pgq(database, "alter", "q", "--keep-done", "forever", fails=old)
+    assert ("requires PostgreSQL 17" in result.err) == old
+
+
 def test_max_backlog_is_set_and_reset(database):
     pgq(database, "create", "q", "--max-backlog", "0")
     assert not pgq_json(database, "alter", "q", "--max-backlog", "0")["changed"]

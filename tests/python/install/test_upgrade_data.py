@@ -13,7 +13,7 @@ from pgq_sql._schema import _releases
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST, method_case
 from support.servers import Server, install, wait_until
-from support.upgrade import OLDER, Connection, column, installed, migrate, value
+from support.upgrade import OLDER, Connection, column, installed, migrate, release_cases, value
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
@@ -63,7 +63,7 @@ VIEWS = (
 )
 
 
-@pytest.fixture(scope="module", params=OLDER)
+@pytest.fixture(scope="module", params=release_cases(*OLDER))
 def older(request) -> str:
     """The release at which a test's database starts."""
     return request.param

@@ -18,7 +18,17 @@ import pytest
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.servers import Server, wait_for_lock, wait_until
-from support.upgrade import OLDER, PREVIOUS, Connection, column, installed, migrate, script, value
+from support.upgrade import (
+    OLDER,
+    PREVIOUS,
+    Connection,
+    column,
+    installed,
+    migrate,
+    release_cases,
+    script,
+    value,
+)
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
@@ -57,7 +67,7 @@ CALLS = {
 ACK = "select ack(2, 1) = 'acked'"
 
 
-@pytest.fixture(params=[*OLDER, NEWEST])
+@pytest.fixture(params=release_cases(*OLDER, NEWEST))
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
