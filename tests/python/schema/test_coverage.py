@@ -4,6 +4,7 @@ import os
 import subprocess
 from contextlib import closing
 
+import psycopg
 import pytest
 
 from support import pgtap
@@ -28,8 +29,8 @@ COVERAGE = """
 
 
 @pytest.fixture
-def admin(pytestconfig):
-    """A connection to an installation on a server that preloads the profiler.
+def profiled(pytestconfig):
+    """The administrator's URI of an installation on a server that preloads the profiler.
 
     The server under test does not preload it, because it slows down every PL/pgSQL call.
     """
@@ -40,18 +41,18 @@ def admin(pytestconfig):
     with (
         closing(Choice(bindir=bindir).start(in_memory=True, settings=settings)) as server,
         server.database() as name,
-        server.admin(name) as admin,
     ):
         install(server.dsn(name, server.owner))
-        yield admin
+        yield server.dsn(name)
 
 
 @pytest.fixture
-def profiled(admin):
-    """The administrator's connection string of a database with pgTAP and the profiler."""
-    pgtap.load(admin)
-    admin.execute("create schema checker; create extension plpgsql_check schema checker")
-    return admin.info.dsn
+def admin(profiled):
+    """A connection to that database, with pgTAP and the profiler's functions."""
+    with psycopg.connect(profiled, autocommit=True) as admin:
+        pgtap.load(admin)
+        admin.execute("create schema checker; create extension plpgsql_check schema checker")
+        yield admin
 
 
 @pytest.mark.slow
