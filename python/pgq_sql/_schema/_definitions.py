@@ -19,7 +19,7 @@ CHANGES = "changes.sql"
 _STATEMENT = re.compile(
     r"""(?:\s|--[^\n]*\n)*
     (?P<text>
-      (?: (?:create\ or\ replace|drop)\ (?P<kind>function|view)\ (?P<name>\w+)
+      (?: (?:create(?:\ or\ replace)?|drop)\ (?P<kind>function|view)\ (?P<name>\w+)
         | comment\ on\ (?P<target>\w+\ .*?)\s+is\s )
       .*)""",
     re.VERBOSE | re.DOTALL,
@@ -52,10 +52,15 @@ Definitions = dict[Key, str]
 
 
 def parse(text: str) -> Definitions:
-    """Return the definitions in SQL text, without the comment lines above them."""
+    """Return the definitions in SQL text, without the comment lines above them.
+
+    Each can replace an installed one, also a trigger function that is created with its table.
+    """
     matches = (_STATEMENT.fullmatch(statement) for statement in split(text))
     return {
-        Key(found["kind"] or "comment", found["name"] or found["target"]): found["text"]
+        Key(found["kind"] or "comment", found["name"] or found["target"]): (
+            re.sub("^create function", "create or replace function", found["text"])
+        )
         for found in matches
         if found
     }
@@ -73,7 +78,10 @@ def load(folder: Traversable, previous: Definitions) -> Definitions:
         return parse(folder.joinpath(name).read_text("utf-8"))
 
     if is_complete(folder):
-        return read("comments.sql" if previous else "up.sql") | read("routines.sql")
+        if not previous:
+            return read("up.sql") | read("routines.sql")
+        triggers = {key: text for key, text in read("up.sql").items() if "returns trigger" in text}
+        return triggers | read("comments.sql") | read("routines.sql")
     return {key: text for key, text in (previous | read(CHANGES)).items() if text != key.removal}
 
 

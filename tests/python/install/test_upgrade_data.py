@@ -265,6 +265,7 @@ def test_each_upgrade_drops_the_functions_that_the_one_before_it_kept(conn, fres
 def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalog):
     conn.execute("alter function claim set jit = on; drop function pause_queue")
     conn.execute("alter function ack reset search_path")
+    conn.execute("alter function _link_committed set jit = on")  # created with its table
     migrate(conn)
     assert without_retired(conn, fresh_catalog, older) == fresh_catalog
     assert conn.execute("select * from doctor()").fetchall() == []
