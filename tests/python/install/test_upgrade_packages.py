@@ -1,6 +1,7 @@
 """The released packages, taken from the Git history, run on the newest schema."""
 
 import json
+import os
 import subprocess
 import sys
 
@@ -45,6 +46,8 @@ def package(release, tmp_path_factory):
     try:
         return extract_old_package(tmp_path_factory.mktemp("package"), release)
     except (FileNotFoundError, subprocess.CalledProcessError):
+        if os.environ.get("PGQ_TEST_HISTORY") == "required":
+            raise
         pytest.skip(f"the Git history does not have commit {COMMITS[release]}")
 
 
