@@ -1,5 +1,6 @@
--- Ends a step to release 0001, in place of the last statement of routines.sql. Its _finish_release revokes every
--- privilege that grant_access did not give, so the read privileges are granted again afterwards.
+-- Ends a step to release 0001, in place of the last statement of routines.sql. That release's
+-- _finish_release revokes every privilege that grant_access did not give, so this script grants
+-- the read privileges again afterwards.
 do $$
 declare
   grants constant text[] := array(
