@@ -8,7 +8,7 @@ from support.servers import ROOT
 
 def test_no_module_selects_all_columns():
     # The demo prints an example query for psql.
-    modules = [path for path in (ROOT / "python").rglob("*.py") if "_demo" not in path.parts]
+    modules = [path for path in (ROOT / "python").rglob("*.py") if "demo" not in path.parts]
     found = {m.name for m in modules if re.search(r"select (\w+\.)?\* from", m.read_text())}
     assert found == set()
 
