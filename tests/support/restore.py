@@ -32,7 +32,10 @@ select alter_queue('q', retry_delay => '0', max_attempts => 3, reset => '{dead_l
 select create_queue('limited', max_running => 1, visibility_timeout => '1 hour');
 select pause_queue('paused') from enqueue('paused');
 select subscribe('a.*', 'q'), schedule('often', 'ticks', every => '1 s');
-select schedule('daily', 'q', '30 2 * * *', timezone => 'Europe/Berlin', payload => '{"ü": "''"}');
+-- Its next tick is about twelve hours away, so that it adds no job during the test.
+select schedule('daily', 'q', to_char(t, '30 FMHH24 * * *'), timezone => 'Europe/Berlin',
+  payload => '{"ü": "''"}')
+from timezone('Europe/Berlin', now() + interval '12 h') t;
 
 select enqueue('q', '"done"', dedup_key => 'w', dedup_for => '1 hour');
 select enqueue('q', '"dead"'), enqueue('q', '"again"');
