@@ -65,6 +65,12 @@ class Options:
     processes: int | None
     max_jobs_per_process: int | None
     find_shard: bool
+    max_memory_per_process: int | None
+    renew_interval: timedelta | None
+    report_interval: timedelta | None
+    sweep_interval: timedelta | None
+    create_queues: bool
+    prune_schedules: bool
     timings: Timings
 
     @classmethod
@@ -82,17 +88,16 @@ class Options:
         for name, minimum in (("concurrency", 1), ("prefetch", 0), ("max_abandoned", 0)):
             if (value := getattr(self, name)) < minimum:
                 raise InvalidArgument(f"{name} must be at least {minimum}, not {value}")
-        for name in ("processes", "max_jobs_per_process"):
+        for name in ("processes", "max_jobs_per_process", "max_memory_per_process"):
             if (value := getattr(self, name)) is not None and value < 1:
                 raise InvalidArgument(f"{name} must be at least 1, not {value}")
-        if self.max_jobs_per_process and not self.processes:
-            raise InvalidArgument("max_jobs_per_process requires processes")
-        for name in ("poll_interval", "drain_timeout"):
-            if not isinstance(value := getattr(self, name), timedelta):
-                raise TypeError(f"{name} must be timedelta, not {type(value).__name__}")
-        if (seconds := self.poll_interval.total_seconds()) <= 0:
-            raise InvalidArgument(f"poll_interval must be positive, not {seconds:g} s")
-        if (seconds := self.drain_timeout.total_seconds()) < 0:
+            if value and not self.processes:
+                raise InvalidArgument(f"{name} requires processes")
+        optional = ("renew_interval", "report_interval", "sweep_interval")
+        for name in ("poll_interval", *(one for one in optional if getattr(self, one) is not None)):
+            if (seconds := self._seconds(name)) <= 0:
+                raise InvalidArgument(f"{name} must be positive, not {seconds:g} s")
+        if (seconds := self._seconds("drain_timeout")) < 0:
             raise InvalidArgument(f"drain_timeout must be at least 0, not {seconds:g} s")
         if self.listener_dsn is not None:
             with_defaults(self.listener_dsn)  # raises if it is malformed
@@ -101,3 +106,8 @@ class Options:
                 raise TypeError(
                     f"schedules must contain Schedule objects, not {type(one).__name__}"
                 )
+
+    def _seconds(self, name: str) -> float:
+        if not isinstance(value := getattr(self, name), timedelta):
+            raise TypeError(f"{name} must be timedelta, not {type(value).__name__}")
+        return value.total_seconds()

@@ -42,6 +42,8 @@ C = TypeVar("C", Client, AsyncClient)
 
 POLL_INTERVAL = timedelta(seconds=5)
 DRAIN_TIMEOUT = timedelta(seconds=30)
+REPORT_INTERVAL = timedelta(seconds=10)
+SWEEP_INTERVAL = timedelta(minutes=1)
 CONNECTIONS = 3
 """The worker's own pool size: for claims, for renewals, and for reports and the LISTEN probe."""
 
@@ -225,6 +227,12 @@ class Worker(_Worker):
         processes: int | None = None,
         max_jobs_per_process: int | None = None,
         find_shard: bool = False,
+        max_memory_per_process: int | None = None,
+        renew_interval: timedelta | None = None,
+        report_interval: timedelta | None = REPORT_INTERVAL,
+        sweep_interval: timedelta | None = SWEEP_INTERVAL,
+        create_queues: bool = False,
+        prune_schedules: bool = False,
     ) -> None:
         super().__init__(client, handlers, worker, Options.select(locals(), self._timings))
         for queue, consumer in self._consumers.items():
@@ -284,6 +292,12 @@ class AsyncWorker(_Worker):
         processes: int | None = None,
         max_jobs_per_process: int | None = None,
         find_shard: bool = False,
+        max_memory_per_process: int | None = None,
+        renew_interval: timedelta | None = None,
+        report_interval: timedelta | None = REPORT_INTERVAL,
+        sweep_interval: timedelta | None = SWEEP_INTERVAL,
+        create_queues: bool = False,
+        prune_schedules: bool = False,
     ) -> None:
         if not isinstance(client, AsyncClient):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")

@@ -6,7 +6,6 @@ import sys
 from collections.abc import Mapping
 from contextlib import ExitStack, nullcontext
 from dataclasses import replace
-from datetime import timedelta
 from typing import Annotated, Any, Literal
 
 import typer
@@ -31,7 +30,13 @@ from .._input.handlers import (
     load_handlers,
     load_schedules,
 )
-from .._input.options import choice_option, duration_option, integer_option
+from .._input.options import (
+    choice_option,
+    duration_option,
+    integer_option,
+    interval_option,
+    size_option,
+)
 from .._output.messages import FAILED, fail
 from .._output.values import to_json
 
@@ -75,6 +80,9 @@ def worker(
     max_jobs_per_process: Annotated[
         int | None, integer_option("Replace a child process after this many jobs.", minimum=1)
     ] = None,
+    max_memory_per_process: Annotated[
+        int | None, size_option("Replace a child process that uses more memory, such as 500MB.")
+    ] = None,
     max_abandoned: Annotated[
         int | None,
         integer_option("Maximum timed-out handlers to replace. Default: 32.", minimum=0),
@@ -86,7 +94,16 @@ def worker(
     label: Annotated[
         str | None, typer.Option("--worker", help="Worker label. Default: based on host and PID.")
     ] = None,
-    poll_interval: Annotated[Any, duration_option("Maximum time between polls.")] = "5s",
+    poll_interval: Annotated[Any, interval_option("Maximum time between polls.")] = "5s",
+    renew_interval: Annotated[
+        Any, interval_option("Time between renewals of a lease. Default: a third of the lease.")
+    ] = None,
+    report_interval: Annotated[
+        Any, interval_option("Time between reports of the worker's state, or off.", optional=True)
+    ] = "10s",
+    sweep_interval: Annotated[
+        Any, interval_option("Time between sweeps by any of the workers, or off.", optional=True)
+    ] = "1m",
     drain_timeout: Annotated[Any, duration_option("Time to wait for handlers at exit.")] = "30s",
     listen: Listen = True,
     listener_dsn: Annotated[
@@ -98,6 +115,16 @@ def worker(
             metavar=SCHEDULES, help="Import path of a list of Schedule to apply at start."
         ),
     ] = None,
+    prune_schedules: Annotated[
+        bool,
+        typer.Option(
+            "--prune-schedules", help="Remove schedules that the code no longer declares."
+        ),
+    ] = False,
+    create_queues: Annotated[
+        bool,
+        typer.Option("--create-queues", help="Create the worker's queues if they are missing."),
+    ] = False,
     find_shard: Annotated[
         bool, typer.Option("--find-shard", help="On a router, connect to the queues' shard.")
     ] = False,
@@ -114,8 +141,6 @@ def worker(
 
     A second signal stops the worker without waiting for its handlers.
     """
-    if poll_interval <= timedelta(0):
-        raise typer.BadParameter("must be greater than 0", param_hint="--poll-interval")
     if health_port is None:
         ctx.reject("without --health-port", "health_host")
     check_dsn(listener_dsn or "", "Check --listener-dsn.")
@@ -136,14 +161,20 @@ def worker(
     if processes or loaded._options.processes:
         ctx.reject("with processes, which run one handler each", "concurrency")
     else:
-        ctx.reject("without --processes", "max_jobs_per_process")
+        ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
     _configure_logging(log_level)
     options: dict[str, Any] = {
         "concurrency": concurrency,
         "prefetch": prefetch,
         "processes": processes,
         "max_jobs_per_process": max_jobs_per_process,
+        "max_memory_per_process": max_memory_per_process,
         "max_abandoned": max_abandoned,
+        "renew_interval": renew_interval,
+        "report_interval": report_interval,
+        "sweep_interval": sweep_interval,
+        "create_queues": create_queues,
+        "prune_schedules": prune_schedules,
         "poll_interval": poll_interval,
         "drain_timeout": drain_timeout,
         "find_shard": find_shard,

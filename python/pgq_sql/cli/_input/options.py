@@ -12,7 +12,7 @@ from ..._db._statements import FOREVER
 from ...words import Capability
 from .._output.values import single_line
 from .durations import duration
-from .parsers import integer, one_of
+from .parsers import integer, one_of, size
 from .timestamps import timestamp
 
 
@@ -42,6 +42,24 @@ def _check_finite(param: typer.CallbackParam, value: timedelta | None) -> timede
     if value == timedelta.max and param.name not in FOREVER:
         raise typer.BadParameter("must be finite")
     return value
+
+
+def interval_option(description: str, *, optional: bool = False) -> Any:
+    """Declare an option that takes a positive duration or, if it is `optional`, the word off."""
+
+    def parse(text: str) -> timedelta | None:
+        if optional and text.lower() == "off":
+            return None
+        if not (value := duration(text)):
+            raise typer.BadParameter("must be greater than 0" + (", or off" if optional else ""))
+        return value
+
+    return typer.Option(parser=parse, callback=_check_finite, metavar="DURATION", help=description)
+
+
+def size_option(description: str) -> Any:
+    """Declare an option that takes a number of bytes with a unit."""
+    return typer.Option(parser=size, metavar="SIZE", help=description)
 
 
 def timestamp_option(description: str) -> Any:

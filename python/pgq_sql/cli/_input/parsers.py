@@ -89,6 +89,14 @@ def integer(minimum: int | None = None) -> Callable[[object], int]:
     return parse
 
 
+def size(text: str) -> int:
+    """Parse a size such as `500MB`, `512Mi` or `1.5G`. As in PostgreSQL, 1 kB is 1024 bytes."""
+    found = re.fullmatch(r"([0-9]{1,12}(?:\.[0-9]+)?) ?([kmgt])i?b?", text.strip().lower())
+    if not found or not (count := int(float(found[1]) * 1024 ** " kmgt".index(found[2]))):
+        raise typer.BadParameter(f"{text} is not a size such as 500MB or 2GB")
+    return count
+
+
 def jitter(text: str) -> tuple[float, float]:
     """Parse a range such as `0.8,1.2`."""
     try:
