@@ -137,7 +137,10 @@ def pytest_terminal_summary(terminalreporter, config):
 @pytest.fixture(scope="session")
 def server(request):
     """The server under test."""
-    started = request.config.stash[CHOICE].start(in_memory=True)
+    # Autovacuum would invalidate cached plans, take locks and hold snapshots at random points in the
+    # tests. It stays switched on, because doctor reports a server without it.
+    settings = {"autovacuum_naptime": "20d"}
+    started = request.config.stash[CHOICE].start(in_memory=True, settings=settings)
     request.config.stash[LABEL] = started.label
     try:
         with started.admin() as started.control:
