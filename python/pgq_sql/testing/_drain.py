@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, nullcontext
 from dataclasses import dataclass
 
@@ -13,16 +14,11 @@ from ..client import AsyncClient, Client
 from ..models import Job
 from ..worker import (
     AbandonLease,
-    AsyncBatch,
     AsyncHandlers,
-    AsyncRunningJob,
     AsyncWorker,
-    Batch,
-    BatchConsumer,
     DeadLetter,
     Handlers,
     Retry,
-    RunningJob,
     Snooze,
     Worker,
 )
@@ -36,10 +32,12 @@ from ..worker._internal import (
     RoundTrip,
     Settlement,
     Settler,
+    StartContext,
     TaskRegistry,
     Watchdog,
-    from_exception,
-    from_result,
+    batch_of,
+    call_async_handler,
+    call_handler,
     is_pattern,
     job_factory,
     outcome,
@@ -124,9 +122,9 @@ def drain(
 ) -> Drained:
     """Run jobs until none is ready, including jobs that become ready in the meantime.
 
-    Handlers run one at a time in the calling thread. Jobs are claimed and settled in the database
-    as they are by a `Worker`. `limit` is the maximum number of runs. Without a limit, `Runaway` is
-    raised if a job is still ready after 1000 runs.
+    Handlers run one at a time in the calling thread, each with a copy of its context variables.
+    Jobs are claimed and settled in the database as they are by a `Worker`. `limit` is the maximum
+    number of runs. Without a limit, `Runaway` is raised if a job is still ready after 1000 runs.
 
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
     then continue until the job succeeds or is dead-lettered.
@@ -151,16 +149,11 @@ def drain(
     worker = Worker(client, handlers)
     with closing(_InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
         while (job := inline.claim()) is not None:
-            assert isinstance(job, RunningJob)
-            consumer = inline.consumers[job.queue]
-            try:
-                result = consumer.handler(
-                    Batch([job]) if isinstance(consumer, BatchConsumer) else job
-                )
-            except BaseException as error:
-                inline.finish(from_exception(consumer, [job], error)[0], error)
-            else:
-                inline.finish(from_result(consumer, [job], result)[0])
+            call = _Call()
+            (settlement,) = inline.context.copy().run(
+                call_handler, inline.consumers[job.queue], batch_of([job]), lambda: None, call.run
+            )
+            inline.finish(settlement, call.raised)
         return Drained(tuple(inline.runs))
 
 
@@ -193,17 +186,38 @@ async def async_drain(
         inline = _InlineWorker(worker, client, limit, with_scheduled, reraise)
         stack.callback(inline.close)
         while (job := inline.claim()) is not None:
-            assert isinstance(job, AsyncRunningJob)
-            consumer = inline.consumers[job.queue]
-            try:
-                result = await consumer.handler(
-                    AsyncBatch([job]) if isinstance(consumer, BatchConsumer) else job
-                )
-            except BaseException as error:
-                inline.finish(from_exception(consumer, [job], error)[0], error)
-            else:
-                inline.finish(from_result(consumer, [job], result)[0])
+            call, consumer = _Call(), inline.consumers[job.queue]
+            calling = call_async_handler(
+                consumer, batch_of([job]), lambda: None, lambda: False, call.run_async
+            )
+            (settlement,) = await asyncio.create_task(calling, context=inline.context.copy())
+            inline.finish(settlement, call.raised)
         return Drained(tuple(inline.runs))
+
+
+class _Call:
+    """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
+
+    raised: BaseException | None = None
+
+    def run(self, handler: Callable[[object], object], work: object) -> object:
+        try:
+            return handler(work)
+        except BaseException as error:
+            self.raised = error
+            raise
+
+    async def run_async(
+        self, handler: Callable[[object], object], work: object, returned: Callable[[], None]
+    ) -> object:
+        try:
+            result = handler(work)
+            return await result if inspect.isawaitable(result) else result
+        except BaseException as error:
+            self.raised = error
+            raise
+        finally:
+            returned()
 
 
 class _InlineWorker:
@@ -220,6 +234,7 @@ class _InlineWorker:
         if limit is not None and limit < 0:
             raise ValueError(f"limit must be at least 0, not {limit}")
         self.runs: list[Run] = []
+        self.context = StartContext()
         self._limit = limit
         self._with_scheduled = with_scheduled
         self._reraise = reraise

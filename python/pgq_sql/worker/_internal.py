@@ -18,10 +18,12 @@ from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
 from ._handlers import _django
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
+from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._handlers._held_job import HeldJob
-from ._handlers._jobs import job_factory
-from ._handlers._settlements import Settlement, from_exception, from_result, outcome
+from ._handlers._invoke import call_async_handler, call_handler
+from ._handlers._jobs import batch_of, job_factory
+from ._handlers._settlements import Settlement, outcome
 from ._runners._coroutines import in_thread
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through

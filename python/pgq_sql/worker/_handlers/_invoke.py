@@ -1,10 +1,13 @@
-"""Calls a handler and returns the settlements. Every runner calls its handlers through here."""
+"""Calls a handler and returns the settlements. Runners and drains call handlers through here.
+
+The caller runs each of these functions in a new copy of its `StartContext`.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from . import _django
 from ._consumers import AnyConsumer, BatchConsumer
@@ -13,13 +16,20 @@ from ._settlements import Settlement, from_exception, from_result, released
 
 
 def call_handler(
-    consumer: AnyConsumer, jobs: Sequence[HeldJob], returned: Callable[[], None]
+    consumer: AnyConsumer,
+    jobs: Sequence[HeldJob],
+    returned: Callable[[], None],
+    call: Callable[..., object] = _django.call,
 ) -> list[Settlement]:
-    """Call a synchronous handler, and call `returned` as soon as it ends."""
+    """Call a synchronous handler, and call `returned` as soon as it ends.
+
+    `call` receives the handler and its argument. A drain replaces it, because Django's connections
+    belong to the test.
+    """
     try:
         try:
             work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
-            result = _django.call(consumer.handler, work)
+            result = call(consumer.handler, work)
         finally:
             returned()
         if inspect.iscoroutine(result):
@@ -35,11 +45,12 @@ async def call_async_handler(
     jobs: Sequence[HeldJob],
     returned: Callable[[], None],
     cancelled: Callable[[], bool],
+    call: Callable[..., Awaitable[object]] = _django.call_async,
 ) -> list[Settlement]:
     """Like `call_handler`. The jobs are released if the worker has `cancelled` the coroutine."""
     try:
         work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
-        result = await _django.call_async(consumer.handler, work, returned=returned)
+        result = await call(consumer.handler, work, returned=returned)
         return from_result(consumer, jobs, result)
     except BaseException as error:
         if cancelled() and issubclass(type(error), asyncio.CancelledError):

@@ -30,6 +30,7 @@ from ...client._internal import database_of, for_handlers
 from ...models import Unreadable
 from .._handlers import _django
 from .._handlers._consumers import Consumers
+from .._handlers._context import StartContext, adopt
 from .._handlers._error_text import error_text
 from .._handlers._held_job import Lost, TransactionState
 from .._handlers._invoke import call_handler
@@ -152,6 +153,7 @@ class Handlers:
         self, application: Application, label: str, parent: Parent, stack: ExitStack
     ) -> None:
         self._parent = parent
+        self._context = StartContext()
         self._consumers = Consumers(application.consumers)
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
         self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
@@ -185,8 +187,11 @@ class Handlers:
             else:
                 jobs.append(job)
         if jobs:
-            settlements += call_handler(
-                self._consumers[jobs[0].queue], batch_of(jobs), partial(parent.send, "returned")
+            settlements += self._context.copy().run(
+                call_handler,
+                self._consumers[jobs[0].queue],
+                batch_of(jobs),
+                partial(parent.send, "returned"),
             )
         parent.finish(
             [
@@ -201,8 +206,11 @@ def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments:
         result = function(*arguments)
         return await result if inspect.isawaitable(result) else result
 
-    # Each call gets its own context variables, as a task of an AsyncWorker does.
-    return loop.run(call(), context=copy_context())
+    context = copy_context()
+    try:
+        return loop.run(call(), context=context)
+    finally:
+        adopt(context)
 
 
 def _decode(client: Client | AsyncClient, value: object) -> object:

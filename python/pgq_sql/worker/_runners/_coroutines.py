@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Self
 
+from .._handlers._context import StartContext
 from .._handlers._invoke import call_async_handler
 from ._call import HandlerCall, RunnerEvents
 
@@ -25,6 +26,7 @@ class AsyncRunner:
     def __init__(self, slots: int) -> None:
         self.slots = slots
         self._loop = asyncio.get_running_loop()
+        self._context = StartContext()
         self._wanted = 0
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -71,7 +73,7 @@ class AsyncRunner:
         self._wanted += count
         while self._wanted and len(self._tasks) < self.slots:
             self._wanted -= 1
-            task = self._loop.create_task(self._run_next())
+            task = self._loop.create_task(self._run_next(), context=self._context.copy())
             self._tasks.add(task)
             task.add_done_callback(self._free_slot)
 

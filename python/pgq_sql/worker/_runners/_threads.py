@@ -9,6 +9,7 @@ import time
 from functools import partial
 
 from .._handlers import _django
+from .._handlers._context import StartContext
 from .._handlers._invoke import call_handler
 from ._call import ABANDONED, HandlerCall, RunnerEvents
 
@@ -19,6 +20,7 @@ class ThreadRunner:
     def __init__(self, slots: int, events: RunnerEvents) -> None:
         self.slots = slots
         self._events = events
+        self._context = StartContext()
         # True wakes a thread, and False ends one.
         self._wakeups: queue.SimpleQueue[bool] = queue.SimpleQueue()
         self._numbers = itertools.count(1)
@@ -68,8 +70,10 @@ class ThreadRunner:
         while self._wakeups.get():
             while (call := events.start_next()) is not None:
                 call.executor = thread
-                events.finished(
-                    call, call_handler(call.consumer, call.jobs, partial(events.returned, call))
+                settlements = self._context.copy().run(
+                    call_handler, call.consumer, call.jobs, partial(events.returned, call)
                 )
+                events.finished(call, settlements)
+                del settlements  # an idle thread must not keep the results alive
                 if call.state is ABANDONED:
                     return  # another thread has this one's slot
