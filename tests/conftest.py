@@ -137,8 +137,8 @@ def pytest_terminal_summary(terminalreporter, config):
 @pytest.fixture(scope="session")
 def server(request):
     """The server under test."""
-    # Autovacuum would invalidate cached plans, take locks and hold snapshots at random points in the
-    # tests. It stays switched on, because doctor reports a server without it.
+    # Autovacuum would invalidate cached plans, take locks and hold snapshots at random points in
+    # the tests. It stays switched on, because doctor reports a server without it.
     settings = {"autovacuum_naptime": "20d"}
     started = request.config.stash[CHOICE].start(in_memory=True, settings=settings)
     request.config.stash[LABEL] = started.label
