@@ -1,16 +1,19 @@
 """A form of call that depends on neither the driver nor `client_encoding`.
 
-Arguments are sent as ASCII text and cast by the server. Each row is returned as one bytea: a record
-in PostgreSQL's binary format, with text in the server encoding. The client decodes that text,
-because one value that the server cannot convert would fail the whole statement.
+Arguments are sent as ASCII text and cast by the server. Each row is returned as a record in
+PostgreSQL's binary format, with text in the server encoding. The client decodes that text, because
+one value that the server cannot convert would fail the whole statement. The record travels as
+hexadecimal text, because pg8000 misreads a bytea if `bytea_output` is `escape`.
 """
 
 from __future__ import annotations
 
 import re
 from base64 import b64encode
+from binascii import a2b_hex
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from datetime import timedelta
 from functools import lru_cache
 from typing import Any
 
@@ -20,7 +23,7 @@ from psycopg.adapt import AdaptersMap, PyFormat, Transformer
 from psycopg.postgres import types
 from psycopg.pq import Format
 
-from ._arrays import with_literals
+from ._arrays import interval_literal, with_literals
 from ._charsets import UNMAPPED, decode
 from ._conninfo import AnyConnection
 from ._json import Loads
@@ -36,9 +39,9 @@ ARGUMENT_OR_PERCENT = re.compile(r"%(?:\((\w+)\)s|%)")
 _AS_RECORDS = """\
 select
   case when client <> wanted then pg_catalog.set_config('client_encoding', wanted, true) end,
-  pg_catalog.record_send(r),
+  pg_catalog.encode(pg_catalog.record_send(r), 'hex'),
   case when client <> wanted then pg_catalog.set_config('client_encoding', client, true) end,
-  pg_catalog.textsend(wanted || ' ' || client)
+  pg_catalog.encode(pg_catalog.textsend(wanted || ' ' || client), 'hex')
 from (
   select r, pg_catalog.pg_client_encoding()::text as client,
     case when pg_catalog.getdatabaseencoding() in {unmapped} then 'UTF8'
@@ -59,7 +62,8 @@ def server_encoding(conn: AnyConnection) -> str:
 
 def as_records(statement: bytes, values: Mapping[str, object]) -> tuple[str, Texts]:
     """Rewrite a statement and its arguments. `Reader` reads the result."""
-    arguments = texts(values)
+    statement, values = with_literals(statement, values)
+    arguments = _texts(values)
     encoded = {
         name: b64encode(text.encode()).decode()
         for name, text in arguments.items()
@@ -82,13 +86,15 @@ def _rewritten(statement: bytes, in_base64: frozenset[str]) -> str:
     return _AS_RECORDS.format(call=call, unmapped=UNMAPPED)
 
 
-def texts(values: Mapping[str, object]) -> Texts:
+def _texts(values: Mapping[str, object]) -> Texts:
     """Return the arguments in PostgreSQL's text format."""
     transformer = Transformer()
-    return {name: _text(transformer, value) for name, value in with_literals(values).items()}
+    return {name: _text(transformer, value) for name, value in values.items()}
 
 
 def _text(transformer: abc.Transformer, value: object) -> str | None:
+    if isinstance(value, timedelta):
+        return interval_literal(value)
     data = None if value is None else transformer.get_dumper(value, PyFormat.TEXT).dump(value)
     return None if data is None else bytes(data).decode()
 
@@ -114,8 +120,8 @@ class Reader:
         def read(row: Sequence[Any]) -> tuple[Any, ...]:
             nonlocal loader
             _, record, _, encodings = row
-            loader = loader or self._record_loader(bytes(encodings))
-            return tuple(loader.load(bytes(record)))
+            loader = loader or self._record_loader(a2b_hex(encodings))
+            return tuple(loader.load(a2b_hex(record)))
 
         return read
 

@@ -114,7 +114,7 @@ def test_results_match_psycopg(app, reference):
     assert repr(found) == repr(query(reference, RESULTS_QUERY))
 
 
-def test_session_settings_have_no_effect(app, request):
+def test_session_settings_have_no_effect(app):
     for setting in (
         "datestyle = 'German, DMY'",
         "intervalstyle = 'sql_standard'",
@@ -122,8 +122,7 @@ def test_session_settings_have_no_effect(app, request):
         "bytea_output = 'escape'",
         "search_path = ''",
     ):
-        if "pg8000" not in request.node.name or "bytea" not in setting:  # pg8000 reads only hex
-            app.sql(f"set {setting}")
+        app.sql(f"set {setting}")
     when = datetime(2222, 2, 3, 4, 5, tzinfo=UTC)
     later = app.call("enqueue", "q", run_at=when, retry_delay=timedelta(days=3, seconds=2))
     found = app.call("get_job", later.job_id)

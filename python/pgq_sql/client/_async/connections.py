@@ -11,10 +11,12 @@ from psycopg import AsyncConnection, OperationalError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import AsyncPool, check_pool, is_alive
+from ..._db._conninfo import AsyncPool, check_pool
 from ..._db._psycopg_private import idle_connections
+from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
 from .._variants import async_shared
+from .isolation import is_behind_pooler
 
 
 class Connect(Protocol):
@@ -63,13 +65,31 @@ class Slots:
             self._changed.notify()
 
 
+async def _discard_if_stale(
+    sessions: Sessions, conn: AsyncConnection[Any], refusal: Exception
+) -> None:
+    if sessions.is_stale_after(conn, refusal):
+        if is_behind_pooler(conn):
+            # A pooler closes the server session of a client that leaves during a transaction.
+            with suppress(OperationalError):
+                conn.pgconn.send_query(b"begin")
+        await conn.close()
+
+
 class OwnConnections:
     """A pool of autocommit connections that are opened on demand, or all at once if `eager`."""
 
     def __init__(
-        self, connect: Connect, limit: int, *, blocking: bool = True, eager: bool = False
+        self,
+        connect: Connect,
+        sessions: Sessions,
+        limit: int,
+        *,
+        blocking: bool = True,
+        eager: bool = False,
     ) -> None:
         self._connect = connect
+        self._sessions = sessions
         self._limit = limit
         self._blocking = blocking
         self._eager = eager
@@ -87,15 +107,20 @@ class OwnConnections:
         slots, idle, conn = self._slots(), self._idle, None
         await slots.acquire(self._limit, self._blocking)
         try:
-            while (conn := self._pop_idle()) is not None and not is_alive(conn):
+            while (conn := self._pop_idle()) is not None and not self._sessions.can_serve(conn):
                 await conn.close()
             if conn is None:
                 conn = await self._connect()
+                self._sessions.register(conn)
                 if self._eager and slots.in_use + len(idle) < self._limit:
                     with suppress(OperationalError):
                         async with self.connection():
                             pass
             yield conn
+        except REFUSALS as refusal:
+            if conn is not None and idle is self._idle:
+                await _discard_if_stale(self._sessions, conn, refusal)
+            raise
         finally:
             if idle is self._idle:  # otherwise the slot and the connection belong to the parent
                 try:
@@ -137,10 +162,11 @@ class PoolConnections:
     An open pool does not work in a forked child, which therefore calls `connect` instead.
     """
 
-    def __init__(self, pool: AsyncPool, connect: Connect) -> None:
+    def __init__(self, pool: AsyncPool, connect: Connect, sessions: Sessions) -> None:
         check_pool(pool, "AsyncConnectionPool")
         self._pool = pool
         self._connect = connect
+        self._sessions = sessions
         self._for_handlers = False
         self._in_child: OwnConnections | None = None
         _fork.resettable.add(self)
@@ -148,14 +174,14 @@ class PoolConnections:
     def for_handlers(self, connect: Connect) -> Source:
         """Return a source for job transactions, which can be closed without affecting this one."""
         if self._in_child is not None:
-            return OwnConnections(connect, self._pool.max_size)
-        source = PoolConnections(self._pool, connect)
+            return OwnConnections(connect, self._sessions, self._pool.max_size)
+        source = PoolConnections(self._pool, connect, self._sessions)
         source._for_handlers = True
         return source
 
     def reset_in_child(self) -> None:
         if self._in_child is None and not self._pool.closed:
-            self._in_child = OwnConnections(self._connect, self._pool.max_size)
+            self._in_child = OwnConnections(self._connect, self._sessions, self._pool.max_size)
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))
@@ -167,14 +193,17 @@ class PoolConnections:
     async def _borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
         while True:
             async with self._pool.connection() as conn:
-                if is_alive(conn):
+                if self._sessions.can_serve(conn):
                     _fork.connections.add(conn)
                     try:
                         yield conn
+                    except REFUSALS as refusal:
+                        await _discard_if_stale(self._sessions, conn, refusal)
+                        raise
                     finally:
                         _fork.connections.discard(conn)
                     return
-                # A server restart breaks all pooled connections. Skip them without failing a call.
+                # A restart or switchover affects all pooled connections. Skip them without failing.
                 await conn.close()
 
     async def close(self) -> None:

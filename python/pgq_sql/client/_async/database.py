@@ -19,6 +19,7 @@ from ..._db._conninfo import AsyncPool, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
+from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ...errors import Closed, InvalidState, from_database, translated
 from ...models import ShardAddress
@@ -53,10 +54,12 @@ class Database:
         self.source: Source
         if conninfo is None or isinstance(conninfo, str):
             self.connector = Connector(with_defaults(conninfo))
-            self.source = OwnConnections(self.connector.open, MAX_CONNECTIONS)
+            self.sessions = Sessions(None)
+            self.source = OwnConnections(self.connector.open, self.sessions, MAX_CONNECTIONS)
         else:
             self.connector = Connector(pool=conninfo)
-            self.source = PoolConnections(conninfo, self.connector.open_configured)
+            self.sessions = Sessions(conninfo)
+            self.source = PoolConnections(conninfo, self.connector.open_configured, self.sessions)
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
 
@@ -80,7 +83,7 @@ class Database:
         clone.source = (
             self.source.for_handlers(connector.open_configured)
             if isinstance(self.source, PoolConnections)
-            else OwnConnections(connector.open, limit, blocking=False)
+            else OwnConnections(connector.open, self.sessions, limit, blocking=False)
         )
         return clone
 
@@ -97,7 +100,10 @@ class Database:
         clone, eager = copy.copy(self), connector.needs_loop
         clone.connector = connector
         clone.source = OwnConnections(
-            connector.open_for_worker, EAGER_CONNECTIONS if eager else limit, eager=eager
+            connector.open_for_worker,
+            self.sessions,
+            EAGER_CONNECTIONS if eager else limit,
+            eager=eager,
         )
         return clone
 
@@ -214,19 +220,30 @@ class Database:
             raise converted from error
 
     async def _own_rows(self, text: bytes, values: Values) -> list[Row]:
+        """Run a statement in its own transaction. Repeat it once if a stale session refuses it."""
+        own = None
+        try:
+            async with self.source.connection() as own, read_committed(own):
+                return await self._fetch(own, text, values)
+        except REFUSALS as refusal:
+            if own is None or not own.closed or not may_repeat(refusal):
+                raise
         async with self.source.connection() as own, read_committed(own):
-            if not isinstance(own, OwnConnection) or not is_utf8(own):
-                return await (await self._send(own, text, values)).fetchall()
-            if own.cached_cursor is None:
-                own.cached_cursor = self._cursor(own)
-            await own.cached_cursor.execute(text, with_literals(values), binary=True)
-            return await own.cached_cursor.fetchall()
+            return await self._fetch(own, text, values)
+
+    async def _fetch(self, own: AsyncConnection[Any], text: bytes, values: Values) -> list[Row]:
+        if not isinstance(own, OwnConnection) or not is_utf8(own):
+            return await (await self._send(own, text, values)).fetchall()
+        if own.cached_cursor is None:
+            own.cached_cursor = self._cursor(own)
+        await own.cached_cursor.execute(*with_literals(text, values), binary=True)
+        return await own.cached_cursor.fetchall()
 
     async def _send(
         self, conn: AsyncConnection[Any], text: bytes, values: Values
     ) -> AsyncCursor[Row]:
         if is_utf8(conn):
-            return await self._cursor(conn).execute(text, with_literals(values), binary=True)
+            return await self._cursor(conn).execute(*with_literals(text, values), binary=True)
         statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
         # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
         codec = "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding

@@ -48,6 +48,11 @@ async def inspect_session(conn: AsyncConnection[Any]) -> Session:
     return session
 
 
+def is_behind_pooler(conn: AsyncConnection[Any]) -> bool:
+    """Return whether `inspect_session` has found a pooler."""
+    return (session := _sessions.get(conn)) is not None and session.behind_pooler
+
+
 async def set_session_default(conn: AsyncConnection[Any]) -> None:
     """Make READ COMMITTED the default of a direct connection that runs only queue calls.
 

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 
 from psycopg.rows import scalar_row
 
+from ..._db._arrays import with_literals
 from ..._db._caller_transaction import AsyncJoinable
 from ...errors import InvalidArgument, translated
 from .base import BaseClient
@@ -37,7 +38,7 @@ class Transferring(BaseClient):
             async with self._database.transaction() as own:
                 await own.execute("set local client_encoding = 'UTF8'")
                 async with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
-                    await cursor.execute(*call)
+                    await cursor.execute(*with_literals(*call))
                     while lines := await cursor.fetchmany(100):
                         for line in lines:
                             yield line

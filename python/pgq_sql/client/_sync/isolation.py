@@ -48,6 +48,11 @@ def inspect_session(conn: Connection[Any]) -> Session:
     return session
 
 
+def is_behind_pooler(conn: Connection[Any]) -> bool:
+    """Return whether `inspect_session` has found a pooler."""
+    return (session := _sessions.get(conn)) is not None and session.behind_pooler
+
+
 def set_session_default(conn: Connection[Any]) -> None:
     """Make READ COMMITTED the default of a direct connection that runs only queue calls.
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from psycopg.rows import scalar_row
 
+from ..._db._arrays import with_literals
 from ..._db._caller_transaction import Joinable
 from ...errors import InvalidArgument, translated
 from .base import BaseClient
@@ -36,7 +37,7 @@ class Transferring(BaseClient):
         with translated(), self._database.transaction() as own:
             own.execute("set local client_encoding = 'UTF8'")
             with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
-                cursor.execute(*call)
+                cursor.execute(*with_literals(*call))
                 while lines := cursor.fetchmany(100):
                     for line in lines:
                         yield line

@@ -51,6 +51,7 @@ class Listener:
             _fork.resettable.add(self)
         self._wakeup_reader.setblocking(False)
         self._wakeup_writer.setblocking(False)
+        access.database.sessions.on_replace.add(self._interrupt)
         self._thread = threading.Thread(target=self._run, name="pgq-listener", daemon=True)
         self._thread.start()
 
@@ -63,6 +64,7 @@ class Listener:
     def close(self, timeout: float) -> None:
         """Stop the thread and close its connection, waiting up to `timeout` seconds."""
         self._closed = True
+        self._access.database.sessions.on_replace.discard(self._interrupt)
         self._interrupt()
         self._thread.join(timeout)
 
@@ -82,7 +84,6 @@ class Listener:
                 try:
                     with self._connect() as conn:
                         _Session(self, conn).serve()
-                    return
                 except UNREACHABLE as error:
                     self._sleep(self._access.outage.failed("listener", error))
                 except Exception as error:
@@ -120,13 +121,15 @@ class _Session:
         conn.add_notify_handler(lambda notify: self._received.add((notify.channel, notify.payload)))
 
     def serve(self) -> None:
-        listener = self._listener
+        """Deliver notifications until the listener is closed or the session is stale."""
+        listener, sessions = self._listener, self._access.database.sessions
+        sessions.register(self._conn)
         self._ping()
         with selectors.DefaultSelector() as selector:
             selector.register(listener._wakeup_reader, selectors.EVENT_READ)
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
             self._probe(selector)
-            while not listener._closed:
+            while not listener._closed and not sessions.is_stale(self._conn):
                 self._update_idle_locks(listener._wanted)
                 self._deliver_notifications()
                 if not selector.select(self._access.timings.ping_interval):

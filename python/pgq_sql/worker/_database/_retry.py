@@ -10,6 +10,7 @@ from typing import Protocol
 
 import psycopg
 
+from ..._db._sessions import REFUSALS
 from .._handlers._settlements import Settlement
 from .._options import Schedule
 from .._runtime._call_timeout import NoResponse
@@ -23,8 +24,8 @@ from ._round_trip import RoundTrip
 MAX_REJECTIONS = 3
 """The number of times a settlement may fail before its lease is left to expire."""
 
-# A read-only server may be a standby that is about to be promoted.
-UNAVAILABLE = (*UNREACHABLE, psycopg.errors.ReadOnlySqlTransaction)
+# A new session may accept a refused call, and a standby may be promoted.
+UNAVAILABLE = (*UNREACHABLE, *REFUSALS)
 # These are OperationalErrors too, but they concern one statement and not the connection.
 BLOCKED = (psycopg.errors.QueryCanceled, psycopg.errors.LockNotAvailable)
 

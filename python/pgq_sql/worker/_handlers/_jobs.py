@@ -36,17 +36,20 @@ class RunningJob(HeldJob):
         nothing that the handler does or raises undoes the ack.
         """
         client, call_timeout = require_context(self._context)
-        with (
-            database_of(client).borrow() as conn,
-            job_transaction([self], conn, call_timeout) as handler_block,
-            conn.transaction(),
-        ):
-            if self._transaction.setup:
-                conn.execute(self._transaction.setup)
-            client.require_lease(self.job_id, self.token, conn=conn)
-            with handler_block:
-                yield conn
-            require_acked([self], [_ack(client, self, conn)])
+        for this_try in database_of(client).sessions.tries():
+            with (
+                this_try,
+                database_of(client).borrow() as conn,
+                job_transaction([self], conn, call_timeout) as handler_block,
+                conn.transaction(),
+            ):
+                if self._transaction.setup:
+                    conn.execute(self._transaction.setup)
+                client.require_lease(self.job_id, self.token, conn=conn)
+                this_try.hand_over(conn)
+                with handler_block:
+                    yield conn
+                require_acked([self], [_ack(client, self, conn)])
 
     def ack(self, *, conn: Joinable) -> None:
         """Ack the job in the caller's transaction. Raises LeaseLost if the claim has ended.
@@ -82,15 +85,18 @@ class Batch(tuple[RunningJob, ...]):
         rolls it back, and the jobs are retried unless the handler catches the exception.
         """
         client, call_timeout = require_context(self[0]._context)
-        with (
-            database_of(client).borrow() as conn,
-            job_transaction(self, conn, call_timeout) as handler_block,
-            conn.transaction(),
-        ):
-            with handler_block:
-                yield conn
-            # The row locks of ack_many exclude other attempts, as require_lease does for one job.
-            require_acked(self, _ack_batch(client, self, conn))
+        for this_try in database_of(client).sessions.tries():
+            with (
+                this_try,
+                database_of(client).borrow() as conn,
+                job_transaction(self, conn, call_timeout) as handler_block,
+                conn.transaction(),
+            ):
+                this_try.hand_over(conn)
+                with handler_block:
+                    yield conn
+                # The row locks of ack_many exclude other attempts, as require_lease does for a job.
+                require_acked(self, _ack_batch(client, self, conn))
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,15 +109,17 @@ class AsyncRunningJob(HeldJob):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks the job. See `RunningJob.transaction`."""
         client, call_timeout = require_context(self._context)
-        async with database_of(client).borrow() as conn:
-            with job_transaction([self], conn, call_timeout) as handler_block:
-                async with conn.transaction():
-                    if self._transaction.setup:
-                        await conn.execute(self._transaction.setup)
-                    await client.require_lease(self.job_id, self.token, conn=conn)
-                    with handler_block:
-                        yield conn
-                    require_acked([self], [await _async_ack(client, self, conn)])
+        for this_try in database_of(client).sessions.tries():
+            async with this_try, database_of(client).borrow() as conn:
+                with job_transaction([self], conn, call_timeout) as handler_block:
+                    async with conn.transaction():
+                        if self._transaction.setup:
+                            await conn.execute(self._transaction.setup)
+                        await client.require_lease(self.job_id, self.token, conn=conn)
+                        this_try.hand_over(conn)
+                        with handler_block:
+                            yield conn
+                        require_acked([self], [await _async_ack(client, self, conn)])
 
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
@@ -134,12 +142,14 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks every job. See `Batch.transaction`."""
         client, call_timeout = require_context(self[0]._context)
-        async with database_of(client).borrow() as conn:
-            with job_transaction(self, conn, call_timeout) as handler_block:
-                async with conn.transaction():
-                    with handler_block:
-                        yield conn
-                    require_acked(self, await _async_ack_batch(client, self, conn))
+        for this_try in database_of(client).sessions.tries():
+            async with this_try, database_of(client).borrow() as conn:
+                with job_transaction(self, conn, call_timeout) as handler_block:
+                    async with conn.transaction():
+                        this_try.hand_over(conn)
+                        with handler_block:
+                            yield conn
+                        require_acked(self, await _async_ack_batch(client, self, conn))
 
 
 def job_factory(client: Client | AsyncClient, call_timeout: CallTimeout) -> Callable[..., HeldJob]:
