@@ -1269,6 +1269,17 @@ comment on column worker_report.seq is 'Number of the last report, or null.';
 comment on column worker_report.stopped is 'Whether the last report was the final one.';
 comment on column worker_report.silent_at is 'When the worker will have missed three reports.';
 
+-- last_sweep: when the last sweep was started or reserved, in milliseconds of Unix time. The value
+-- is negated if that sweep left work undone.
+--
+-- It is a sequence because every session sees a new value at once and none waits for a commit. The
+-- value also outlasts a rollback, so a sweep that fails is tried once per interval, and not once
+-- by every worker.
+create sequence last_sweep minvalue -9223372036854775807 start 0;
+
+comment on sequence last_sweep is
+  'When the last sweep was started or reserved. Written by _record_sweep.';
+
 -- access_grant: the capabilities that grant_access gave, so that a migration can apply them to new
 -- functions and restore privileges that a dump left out.
 --
@@ -2179,6 +2190,7 @@ as $$
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
@@ -11216,7 +11228,8 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
@@ -16509,7 +16522,7 @@ as $$
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline']),
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -17905,7 +17918,8 @@ begin
   return query
   select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', x.lease_until),
-    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
   from queue q
   cross join lateral (
     select min(y.lease_until) as lease_until
@@ -18022,6 +18036,22 @@ end
 $$;
 
 comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
+
+-- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_sweep(unfinished boolean default false)
+returns bigint
+language sql
+volatile
+set search_path from current
+as $$
+  select setval('last_sweep',
+    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
+$$;
+
+comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
 
 -- _repair_links: removes stale links and repairs the jobs that they affect. It handles up to n of
 -- each kind and returns the number of jobs repaired.
@@ -18679,7 +18709,8 @@ comment on function _was_claimed_since is 'Private: returns whether a queue has 
 -- Locks:  as _was_claimed_since.
 -- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
---         jobs must be waiting for the worker.
+--         jobs must be waiting for the worker. Only the time up to its last report counts, because
+--         reports can be an hour apart.
 create or replace function _worker_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -18721,7 +18752,7 @@ begin
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
       else format('no job finished for %s while others are ready',
-        date_trunc('second', clock - w.busy_since))
+        date_trunc('second', w.last_seen_at - w.busy_since))
     end,
     case w.state
       when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
@@ -18732,7 +18763,7 @@ begin
   where case w.state
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
-    when 'live' then w.busy_since < clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
       and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
   end
   order by w.worker;
@@ -18849,15 +18880,59 @@ comment on function raise_epoch is
   'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
   '22023.';
 
+-- reserve_sweep: selects one caller per interval to call sweep.
+--
+-- Locks:  tries an advisory lock on the value of last_sweep.
+-- Raises: 22023 if every is null or not positive.
+-- Notes:  The lock selects one of the callers that read the same value. That caller changes the
+--         value, so its lock does not affect the next turn even if its transaction stays open.
+--         A start in the future means that the clock was set back, and makes a sweep due.
+create or replace function reserve_sweep(every interval default '1 minute')
+returns interval
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  started constant bigint := (select s.last_value from last_sweep s);
+  elapsed constant interval := _now() - to_timestamp(started / 1000.0);
+begin
+  if (every > interval '0') is not true then
+    raise exception 'every is % but must be positive', coalesce(every::text, 'null')
+      using errcode = '22023';
+  end if;
+  if started > 0 and elapsed >= interval '0' and elapsed < every then
+    return every - elapsed;
+  end if;
+  if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
+    return every;
+  end if;
+  if started <> (select s.last_value from last_sweep s) then
+    return every;
+  end if;
+  perform _record_sweep();
+  return interval '0';
+end
+$$;
+
+comment on function reserve_sweep is
+  'Lets workers take turns to call sweep. Returns zero if the caller should call sweep now: no '
+  'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
+  'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
+  'call again. Errors: 22023.';
+
 -- sweep: runs bounded maintenance on every queue and removes expired history.
 --
 -- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
 -- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
---         function, for example from pg_cron.
+--         function, which workers call in turns (reserve_sweep).
 --         It scans each lane from its start, to find jobs enqueued after the clock was set back.
 --         While a snapshot is held, that scan passes every job finished since, so call it about
 --         once a minute.
+--         A task that reaches its limit makes the next sweep due at once. So does any removal of
+--         history, whose count is in days. stranded does not, because it can count a job again.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -18879,29 +18954,45 @@ declare
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
+  fired bigint;
+  history bigint;
+  lanes_removed integer;
+  queue_expired bigint;
+  queue_dropped bigint;
+  unfinished boolean := false;
 begin
   perform _begin_sweep('sweep', n);
+  perform _record_sweep();
   for target_id in select * from _queues_to_sweep() loop
-    perform _remove_drained_lanes(target_id, n);
+    lanes_removed := _remove_drained_lanes(target_id, n);
     perform _advance_watermarks(target_id);
     swept := _sweep_queue(target_id, n, whole => true);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
-    expired := expired + _expire_jobs(n, whole => true);
+    queue_expired := _expire_jobs(n, whole => true);
+    expired := expired + queue_expired;
     purged := purged + swept.purged;
     stranded := stranded + swept.stranded;
-    if not exists (select from queue q where q.id = target_id and q.current) then
-      dropped := dropped + _sweep_dropped_queue(target_id, n);
-    end if;
+    queue_dropped := case when exists (select from queue q where q.id = target_id and q.current)
+      then 0 else _sweep_dropped_queue(target_id, n) end;
+    dropped := dropped + queue_dropped;
+    unfinished := unfinished or n <= greatest(lanes_removed,
+      swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
   end loop;
-  perform _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n);
+  unfinished := true = any (
+    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n)]);
   stranded := stranded + _repair_links(n);
   perform _sample_queues();
+  fired := (_fire_due_schedules(n)).enqueued;
+  history := _sweep_history();
+  if unfinished or fired >= n or history > 0 then
+    perform _record_sweep(unfinished => true);
+  end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped),
-    ('fired', (_fire_due_schedules(n)).enqueued), ('history', _sweep_history());
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired),
+    ('history', history);
 end
 $$;
 
@@ -18913,8 +19004,8 @@ comment on function sweep is
   'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
   'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
   'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. Also samples the backlogs for queue_series. '
-  'Errors: 22023, 25001.';
+  'may add tasks. Also samples the backlogs for queue_series, and records its start for '
+  'reserve_sweep. Errors: 22023, 25001.';
 
 -- sweep_queue: runs bounded maintenance on one queue.
 --

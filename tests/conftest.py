@@ -15,6 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
+from pgq_sql.worker._dispatch._sweeper import Sweeper
 from support import pgtap, targets
 from support.cluster import routed_cluster, server_with_plproxy
 from support.fixtures import CHOICE, dbname_of, no_session_left
@@ -132,6 +133,21 @@ def pytest_terminal_summary(terminalreporter, config):
             terminalreporter.write_line(text.format(sum(counts), len(counts)))
     if LABEL in config.stash:
         terminalreporter.write_line(f"tested on {config.stash[LABEL]}")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_sweeps():
+    """Keeps this process's workers from sweeping, which would happen at any point of a test."""
+    start = Sweeper.start
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Sweeper, "start", lambda _: None)
+        yield start
+
+
+@pytest.fixture
+def sweeps(no_sweeps, monkeypatch):
+    """Lets the test's workers sweep."""
+    monkeypatch.setattr(Sweeper, "start", no_sweeps)
 
 
 @pytest.fixture(scope="session")

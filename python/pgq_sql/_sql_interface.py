@@ -202,6 +202,7 @@ FUNCTIONS = {
         "priority"), ()),
     "require_lease": Function("0001", "worker", {"job_id": "bigint", "token": "bigint"}, ("job_id",
         "token"), ()),
+    "reserve_sweep": Function("0003", "worker", {"every": "interval"}, (), ()),
     "restore_job": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "resume": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "resume_children": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),

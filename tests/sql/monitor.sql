@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(42);
+select plan(43);
 
 -- Sets the clock to the given time after the start of a minute.
 create function pg_temp.go(ahead interval) returns text language sql as
@@ -66,6 +66,13 @@ select pg_temp.go('5 min 5 s'), claim('ab1', 'unreported');
 select pg_temp.go('9 min');
 select is(pg_temp.found('no live worker'), 'queue "a_1"', 'a lease shows a consumer');
 select pg_temp.go('20 min');
+select report_worker('rare', '{a_*}', running => 1, every => '1 h');
+update worker_report set busy_since = busy_since - interval '30 min',
+  last_seen_at = last_seen_at - interval '30 min' where worker = 'rare';
+select is(
+  (select count(*) from doctor() where subject = 'worker "rare"'), 0::bigint,
+  'the time between reports is no stall');
+delete from worker_report where worker = 'rare';
 select report_worker('busy', '{a_*}', running => 1), report_worker('ill', '{}', problem => 'x');
 select is(pg_temp.found('stalled worker'), 'worker "busy", worker "ill"', 'stalls are reported');
 select report_worker('busy', '{a_*}', running => 1, counts => '{"a_1": {"completed": 1}}');

@@ -56,6 +56,7 @@ as $$
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
@@ -128,6 +129,157 @@ $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
 
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select array_to_string(array_agg(distinct k.pid), ', ') as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  return query
+  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', x.lease_until),
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
+  from queue q
+  cross join lateral (
+    select min(y.lease_until) as lease_until
+    from (
+      select j.lease_until
+      from lane l
+      left join _watermark(l.id) m on true
+      cross join lateral (
+        select r.lease_until from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 1000
+      ) j
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+    ) y
+    where y.lease_until < clock - interval '1 minute'
+  ) x
+  where q.current and x.lease_until is not null;
+
+  return query
+  select case when s.paused then 'info' else 'warning' end,
+    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready)),
+    case when s.paused then 'Call resume_queue to continue processing.'
+      else 'Check that workers are running, add workers, or claim larger batches.' end
+  from queue q
+  cross join lateral queue_stats(q.name, 1000) s
+  where q.current and s.oldest_ready > interval '5 minutes';
+end
+$$;
+
+create or replace function _record_sweep(unfinished boolean default false)
+returns bigint
+language sql
+volatile
+set search_path from current
+as $$
+  select setval('last_sweep',
+    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
+$$;
+
+comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
+
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    'The tick is retried every minute. Fix the cause or call unschedule.'
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+end
+$$;
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
 create or replace function _sync_access_grants()
 returns void
 language plpgsql
@@ -178,6 +330,110 @@ $$;
 
 comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
 
+create or replace function _worker_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  served constant text[] := array(
+    select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
+  delayed text[] := '{}'::text[];
+  target queue;
+  waited interval;
+  grace interval;
+begin
+  for target in select * from queue q where q.current and not q.paused order by q.name loop
+    waited := (_backlog(target.id, 1, clock)).oldest_ready;
+    grace := interval '1 minute'
+      + case when target.rate_limit is null then '0' else target.rate_interval end;
+    continue when (waited > grace) is not true;
+    delayed := delayed || target.name;
+    continue when _serves_queue(served, target.name)
+      or exists (select from queue q where q.dead_letter_queue_id = target.id and q.current)
+      or _was_claimed_since(target, clock - grace);
+    return query
+    select 'warning', 'no live worker', format('queue "%s"', target.name),
+      format('a job has been ready for %s', date_trunc('second', waited)),
+      'Start a worker for the queue, or check the queue names of the running workers.';
+  end loop;
+
+  return query
+  select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+    case w.state
+      when 'stalled' then w.problem
+      when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
+      else format('no job finished for %s while others are ready',
+        date_trunc('second', w.last_seen_at - w.busy_since))
+    end,
+    case w.state
+      when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
+      else 'Check its handlers and their timeouts, and restart the worker if they are blocked.'
+    end
+  from workers w
+  join worker_report r on r.instance = w.instance
+  where case w.state
+    when 'stalled' then true
+    when 'silent' then r.silent_at > clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
+      and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
+  end
+  order by w.worker;
+
+  return query
+  select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
+    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
+    'Add workers, or raise max_backlog with alter_queue.'
+  from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
+  join queue q on q.id = o.queue_id and q.current
+  cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
+  where b.backlog > o.value::integer
+  order by q.name;
+end
+$$;
+
+create or replace function reserve_sweep(every interval default '1 minute')
+returns interval
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  started constant bigint := (select s.last_value from last_sweep s);
+  elapsed constant interval := _now() - to_timestamp(started / 1000.0);
+begin
+  if (every > interval '0') is not true then
+    raise exception 'every is % but must be positive', coalesce(every::text, 'null')
+      using errcode = '22023';
+  end if;
+  if started > 0 and elapsed >= interval '0' and elapsed < every then
+    return every - elapsed;
+  end if;
+  if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
+    return every;
+  end if;
+  if started <> (select s.last_value from last_sweep s) then
+    return every;
+  end if;
+  perform _record_sweep();
+  return interval '0';
+end
+$$;
+
+comment on function reserve_sweep is
+  'Lets workers take turns to call sweep. Returns zero if the caller should call sweep now: no '
+  'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
+  'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
+  'call again. Errors: 22023.';
+
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -189,6 +445,83 @@ begin
   return '0003';
 end
 $$;
+
+create or replace function sweep(n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id bigint;
+  swept record;
+  recovered bigint := 0::bigint;
+  exhausted bigint := 0::bigint;
+  late bigint := 0::bigint;
+  expired bigint := 0::bigint;
+  purged bigint := 0::bigint;
+  stranded bigint := 0::bigint;
+  dropped bigint := 0::bigint;
+  fired bigint;
+  history bigint;
+  lanes_removed integer;
+  queue_expired bigint;
+  queue_dropped bigint;
+  unfinished boolean := false;
+begin
+  perform _begin_sweep('sweep', n);
+  perform _record_sweep();
+  for target_id in select * from _queues_to_sweep() loop
+    lanes_removed := _remove_drained_lanes(target_id, n);
+    perform _advance_watermarks(target_id);
+    swept := _sweep_queue(target_id, n, whole => true);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    queue_expired := _expire_jobs(n, whole => true);
+    expired := expired + queue_expired;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    queue_dropped := case when exists (select from queue q where q.id = target_id and q.current)
+      then 0 else _sweep_dropped_queue(target_id, n) end;
+    dropped := dropped + queue_dropped;
+    unfinished := unfinished or n <= greatest(lanes_removed,
+      swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
+  end loop;
+  unfinished := true = any (
+    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n)]);
+  stranded := stranded + _repair_links(n);
+  perform _sample_queues();
+  fired := (_fire_due_schedules(n)).enqueued;
+  history := _sweep_history();
+  if unfinished or fired >= n or history > 0 then
+    perform _record_sweep(unfinished => true);
+  end if;
+  return query values
+    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired),
+    ('history', history);
+end
+$$;
+
+comment on function sweep is
+  'Runs maintenance on every queue. n limits the jobs per lane, the expired, purged and dropped '
+  'jobs per queue, and the jobs fired. Returns a count for each task: recovered (lease expired; '
+  'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
+  'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
+  'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
+  'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
+  'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
+  'may add tasks. Also samples the backlogs for queue_series, and records its start for '
+  'reserve_sweep. Errors: 22023, 25001.';
+
+comment on sequence last_sweep is
+  'When the last sweep was started or reserved. Written by _record_sweep.';
 
 comment on column job.redrives is
   'Number of redrives; null means none. A value that is not null also makes claims look for the '

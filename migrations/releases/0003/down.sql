@@ -2,5 +2,10 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{
+    {job, comment}, {access_grant, share row exclusive}, {last_sweep, sequence}}');
 end $$;
+
+-- After the definitions.
+
+drop sequence last_sweep;

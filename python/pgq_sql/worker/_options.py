@@ -97,6 +97,11 @@ class Options:
         for name in ("poll_interval", *(one for one in optional if getattr(self, one) is not None)):
             if (seconds := self._seconds(name)) <= 0:
                 raise InvalidArgument(f"{name} must be positive, not {seconds:g} s")
+        if self.report_interval and (seconds := self._seconds("report_interval")) > 3600:
+            raise InvalidArgument(
+                f"report_interval must be at most 1 hour, not {seconds:g} s",
+                hint="Turn reports off instead.",
+            )
         if (seconds := self._seconds("drain_timeout")) < 0:
             raise InvalidArgument(f"drain_timeout must be at least 0, not {seconds:g} s")
         if self.listener_dsn is not None:

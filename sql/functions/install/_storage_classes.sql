@@ -27,7 +27,7 @@ as $$
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline']),
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

@@ -57,6 +57,7 @@ as $$
       ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
       ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),

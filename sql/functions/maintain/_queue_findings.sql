@@ -44,7 +44,8 @@ begin
   return query
   select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', x.lease_until),
-    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
   from queue q
   cross join lateral (
     select min(y.lease_until) as lease_until

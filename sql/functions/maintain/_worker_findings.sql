@@ -3,7 +3,8 @@
 -- Locks:  as _was_claimed_since.
 -- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
---         jobs must be waiting for the worker.
+--         jobs must be waiting for the worker. Only the time up to its last report counts, because
+--         reports can be an hour apart.
 create or replace function _worker_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -45,7 +46,7 @@ begin
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
       else format('no job finished for %s while others are ready',
-        date_trunc('second', clock - w.busy_since))
+        date_trunc('second', w.last_seen_at - w.busy_since))
     end,
     case w.state
       when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
@@ -56,7 +57,7 @@ begin
   where case w.state
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
-    when 'live' then w.busy_since < clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
       and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
   end
   order by w.worker;

@@ -22,7 +22,8 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Claim from the queue under READ COMMITTED, or call sweep() every minute.'
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;

@@ -20,9 +20,7 @@ QUEUE_OPTIONS = {"max_attempts": 2}
 
 @pytest.fixture(autouse=True)
 def frequent_reports(monkeypatch):
-    set_timings(
-        monkeypatch, first_report=0, report_interval=0.02, final_report_timeout=WAIT_TIMEOUT
-    )
+    set_timings(monkeypatch, first_report=0, final_report_timeout=WAIT_TIMEOUT)
 
 
 def total(client):
@@ -87,7 +85,7 @@ def test_failed_report_is_counted_once(client, monkeypatch, committed):
     monkeypatch.setattr(Database, "execute", fail_once)
     client.enqueue("q")
     gate = Gate()
-    with running(Worker(client, {"q": gate})):
+    with running(Worker(client, {"q": gate}, report_interval=timedelta(milliseconds=20))):
         wait_until(lambda: [(w.state, w.running) for w in client.list_workers()] == [("live", 1)])
         gate.open.set()
         wait_until(lambda: failed)

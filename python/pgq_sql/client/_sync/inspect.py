@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
@@ -146,6 +147,16 @@ class Inspecting(BaseClient):
     ) -> list[Swept]:
         """Sweep one queue, without removing history. Requires schema release 0002."""
         return [Swept(*row) for row in self._rows(conn, "sweep_queue", queue=queue, n=n)]
+
+    def reserve_sweep(
+        self, every: timedelta | None = None, *, conn: Joinable | None = None
+    ) -> timedelta:
+        """Return zero if it is the caller's turn to call `sweep`, or else the time to wait.
+
+        Workers call this themselves. Requires schema release 0003.
+        """
+        due_in: timedelta = self._value(conn, "reserve_sweep", every=every)
+        return due_in
 
     def schema_version(self, *, conn: Joinable | None = None) -> str:
         """Return the installed schema release, such as '0001'."""

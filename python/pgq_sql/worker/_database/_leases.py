@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Protocol
 
 from ...client._internal import read_committed
@@ -19,6 +19,8 @@ from ._access import DatabaseAccess
 
 RENEW_AFTER = 1 / 3
 """The fraction of a lease after which it is renewed. It leaves time for two failed attempts."""
+RENEW_BY = 2 / 3
+"""The fraction of a lease after which it is renewed even if `renew_interval` is longer."""
 BISECT_TIMEOUT = 1 / 30
 """The fraction of a lease to wait for each call while bisecting a blocked renewal."""
 
@@ -44,14 +46,9 @@ class Lease:
         return self.starts_at + self.length
 
     @property
-    def renew_at(self) -> float:
-        """The time of the next renewal, or infinity if none is possible."""
-        if self.final:
-            return math.inf
-        if self.settling or self.job._transaction.ack is not NO_ACK:
-            # The settling transaction has locked the job's row.
-            return math.inf
-        return self.starts_at + self.length * RENEW_AFTER
+    def renewable(self) -> bool:
+        """Whether a renewal is possible. A settling transaction has locked the job's row."""
+        return not (self.final or self.settling) and self.job._transaction.ack is NO_ACK
 
 
 class LeaseEvents(Protocol):
@@ -74,9 +71,12 @@ class Leases:
     expiry is never later than the real one.
     """
 
-    def __init__(self, access: DatabaseAccess, events: LeaseEvents) -> None:
+    def __init__(
+        self, access: DatabaseAccess, events: LeaseEvents, renew_interval: timedelta | None = None
+    ) -> None:
         self._access = access
         self._events = events
+        self._interval = None if renew_interval is None else renew_interval.total_seconds()
         self._leases: dict[int, Lease] = {}  # by id(job)
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
@@ -96,7 +96,7 @@ class Leases:
         shortest = min([lease.length for lease in leases.values()])
         with self._changed:
             self._leases |= leases
-            if (renew_at := sent_at + shortest * RENEW_AFTER) < self._wakes_at:
+            if (renew_at := sent_at + self._renew_after(shortest)) < self._wakes_at:
                 self._wakes_at = renew_at
                 self._changed.notify()
             self._schedule_check(shortest)
@@ -181,22 +181,35 @@ class Leases:
             leases = [self._leases.get(id(job)) for job in jobs]
         return min((one.length for one in leases if one), default=math.inf)
 
+    def _renew_after(self, length: float) -> float:
+        if self._interval is None:
+            return length * RENEW_AFTER
+        return min(self._interval, length * RENEW_BY)
+
+    def _renew_at(self, lease: Lease) -> float:
+        return lease.starts_at + self._renew_after(lease.length) if lease.renewable else math.inf
+
     def _wait_for_due(self, pause: float) -> list[HeldJob]:
         """Wait for renewals to become due and return their jobs, or an empty list once closed."""
         not_before = time.monotonic() + pause
         with self._changed:
             while not self._closed:
                 now = time.monotonic()
-                first = min((lease.renew_at for lease in self._leases.values()), default=math.inf)
+                first = min(map(self._renew_at, self._leases.values()), default=math.inf)
+                if pause and not self._leases:
+                    # No renewal is left whose success could end this thread's part of the outage.
+                    self._access.outage.recovered("leases")
+                    pause = 0.0
                 self._wakes_at = max(first, not_before)
                 if self._wakes_at <= now:
                     # Include leases that are nearly due, to save round trips.
                     return [
                         lease.job
                         for lease in self._leases.values()
-                        if lease.renew_at - now < lease.length * RENEW_AFTER / 2
+                        if self._renew_at(lease) - now < self._renew_after(lease.length) / 2
                     ]
-                self._changed.wait(None if self._wakes_at == math.inf else self._wakes_at - now)
+                seconds = min(self._wakes_at - now, pause or math.inf)
+                self._changed.wait(None if seconds == math.inf else seconds)
         return []
 
     def _check_deadlines(self, now: float) -> float:

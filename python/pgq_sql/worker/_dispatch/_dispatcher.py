@@ -36,6 +36,7 @@ from .._status import Health
 from ._handler_calls import HandlerCalls
 from ._polling import Queues
 from ._reporter import Reporter
+from ._sweeper import Sweeper
 
 CLOSE_TIMEOUT = 5.0
 """Seconds to wait for each component's threads during a graceful shutdown."""
@@ -67,12 +68,19 @@ class Dispatcher:
             options, self._pollers, start_runner, self._check_result, counts, watchdog, self._bell
         )
         self._lock = self._calls.lock
-        self._leases = Leases(access, self._calls)
+        self._leases = Leases(access, self._calls, options.renew_interval)
         self._settler = Settler(access, self._leases)
         self._db = DbRetry(access, self._round_trip, self._leases, self)
         self._reporter = Reporter(
-            access, self._calls, worker=worker, queues=consumers, concurrency=options.slots
+            access,
+            self._calls,
+            worker=worker,
+            queues=consumers,
+            concurrency=options.slots,
+            interval=options.report_interval,
         )
+        self._sweeper = Sweeper(access, options.sweep_interval, self._bell.ring)
+        self._awaits_sweep = False
         self._listener = connect_listener and Listener(access, connect_listener, self._wake)
 
     # Called from other threads
@@ -138,6 +146,9 @@ class Dispatcher:
             if self._db.check(list(self._pollers), until_idle, self._options.schedules):
                 self._prepared = True
                 self._reporter.start()
+                self._sweeper.start()
+                # Such a worker may not live until its first turn, so it asks before it returns.
+                self._awaits_sweep = until_idle and self._sweeper.running
                 return
             self._sleep()
 
@@ -148,8 +159,10 @@ class Dispatcher:
             settlements = self._take_finished()
             # A poll proves that the queues are idle only if no handler is running.
             may_finish = until_idle and not self._calls.active
-            if until_idle and settlements:
-                # The finished handlers may have enqueued jobs in any queue.
+            if swept := self._awaits_sweep and self._sweeper.awaited_until <= time.monotonic():
+                self._awaits_sweep = False
+            if swept or (until_idle and settlements):
+                # The sweep or the finished handlers may have added jobs to any queue.
                 with self._lock:
                     for poller in self._pollers.values():
                         poller.poll_now()
@@ -162,12 +175,14 @@ class Dispatcher:
                 # The queues are empty, so no released last attempt needs a long pause.
                 self._calls.prefetch.shorten_pause(1)
             if may_finish and idle and not self._calls.active and not self._calls.settlements:
-                return
+                if not self._awaits_sweep:
+                    return
+                self._sweeper.request()
             self._sleep()
 
     def _drain(self) -> None:
         """Release unstarted jobs, and settle running ones until the drain timeout."""
-        self._draining = True
+        self._draining, self._awaits_sweep = True, False
         self._calls.release_waiting()
         seconds = self._options.drain_timeout.total_seconds()
         deadline = time.monotonic() + seconds
@@ -202,6 +217,7 @@ class Dispatcher:
 
     def _close(self, handlers_running: bool) -> None:
         timeout = 0.0 if self.aborting else CLOSE_TIMEOUT
+        self._sweeper.close()
         self._reporter.close(final=not self.aborting)
         if self._listener:
             self._listener.close(timeout)
@@ -226,6 +242,8 @@ class Dispatcher:
         if self._calls.settlements:
             return -math.inf
         times = [self._calls.prefetch.deadline]
+        if self._awaits_sweep:
+            times.append(self._sweeper.awaited_until)
         if not self._draining and self._calls.wanted > 0:
             times += (poller.poll_at() for poller in self._pollers.values() if poller.capacity > 0)
         return min(times)

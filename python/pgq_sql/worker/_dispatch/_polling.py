@@ -34,6 +34,7 @@ class QueuePoller:
     poll_interval: float
     consumer: AnyConsumer
     first_pause: float = TIMINGS.first_poll_pause
+    max_short_pause: float = TIMINGS.max_short_poll_pause
     running: int = 0
     """The number of handler calls that are running or waiting to start."""
     next_poll: float = 0.0
@@ -112,7 +113,9 @@ class QueuePoller:
             # A partial result means that no other job could be claimed just now.
             self.next_poll = now if more else now + self.first_pause
             return
-        pause = min(self.first_pause * 2 ** min(self._empty_polls, 30), self.poll_interval)
+        pause = self.first_pause * 2 ** min(self._empty_polls, 30)
+        if pause > min(self.max_short_pause, self.poll_interval):
+            pause = self.poll_interval
         self._empty_polls += 1
         self._successful_polls = 0
         self.next_poll, self.early_poll = now + jittered(pause), now + pause / 3
@@ -160,14 +163,18 @@ class Queues(dict[str, QueuePoller]):
     def __init__(self, consumers: Mapping[str, AnyConsumer], options: Options) -> None:
         self._consumers = consumers
         self._poll_interval = options.poll_interval.total_seconds()
-        self._first_pause = options.timings.first_poll_pause
+        self._timings = options.timings
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
 
     def _add(self, name: str) -> None:
         self[name] = QueuePoller(
-            name, self._poll_interval, self._consumers[name], self._first_pause
+            name,
+            self._poll_interval,
+            self._consumers[name],
+            self._timings.first_poll_pause,
+            self._timings.max_short_poll_pause,
         )
 
     def watched(self) -> frozenset[str]:

@@ -19,6 +19,9 @@ from .._runtime._log import log
 from .._runtime._outage import one_line
 from ._handler_calls import HandlerCalls
 
+MIN_EVERY = timedelta(seconds=1)
+"""The shortest interval that `report_worker` accepts."""
+
 
 class Reporter:
     """Reports from its own thread. After a failure, it resends the same counts and number."""
@@ -31,6 +34,7 @@ class Reporter:
         worker: str,
         queues: Iterable[str],
         concurrency: int,
+        interval: timedelta | None,
     ) -> None:
         # The application's encoder may wrap or encrypt values.
         self._database = access.database.with_codec(json.dumps, json.loads)
@@ -39,49 +43,55 @@ class Reporter:
         self._worker = worker
         self._queues = list(queues)
         self._concurrency = concurrency
+        self._interval = interval
         self._instance = secrets.token_hex(16)
         self._seq = 0
         self._unconfirmed: dict[str, dict[str, float]] | None = None
         self._final = False
         self._closed = threading.Event()
-        self._thread = threading.Thread(target=self._run, name="pgq-reporter", daemon=True)
+        self._thread: threading.Thread | None = None
 
     def start(self) -> None:
-        """Start reporting."""
-        self._thread.start()
+        """Start reporting, unless reports are turned off."""
+        if self._interval is not None:
+            self._thread = threading.Thread(
+                target=self._run, args=[self._interval], name="pgq-reporter", daemon=True
+            )
+            self._thread.start()
 
     def close(self, *, final: bool) -> None:
         """Stop reporting. With `final`, wait briefly for a last report, except in an outage."""
         self._final = final and not self._outage.cause
         self._closed.set()
-        if self._final and self._thread.is_alive():
+        if self._final and self._thread and self._thread.is_alive():
             self._thread.join(self._timings.final_report_timeout)
 
-    def _run(self) -> None:
+    def _run(self, interval: timedelta) -> None:
+        every = max(interval, MIN_EVERY)
         pause = self._timings.first_report
         while not self._closed.wait(pause):
             if not self._outage.cause:
-                self._report(stopped=False)
-            pause = self._timings.report_interval
+                self._report(every, stopped=False)
+            pause = interval.total_seconds()
         if self._final:
-            self._report(stopped=True)
+            self._report(every, stopped=True)
 
-    def _report(self, *, stopped: bool) -> None:
+    def _report(self, every: timedelta, *, stopped: bool) -> None:
         try:
             with self._access.borrow() as conn:
                 allowed = self._access.can_call(conn, "report_worker")
                 if allowed and self._unconfirmed is not None:
-                    self._send(conn, stopped=False)
+                    self._send(conn, every, stopped=False)
                 counts = self._calls.take_activity()
                 if allowed:
                     self._seq += 1
                     self._unconfirmed = {queue: asdict(one) for queue, one in counts.items()}
-                    self._send(conn, stopped=stopped)
+                    self._send(conn, every, stopped=stopped)
         except Exception as error:
             # The dispatcher logs outages, and jobs do not depend on reports.
             log.debug("cannot report the worker: %s", one_line(error))
 
-    def _send(self, conn: Connection, *, stopped: bool) -> None:
+    def _send(self, conn: Connection, every: timedelta, *, stopped: bool) -> None:
         stuck = len(self._calls.in_state(STUCK))
         self._database.execute(
             conn,
@@ -98,6 +108,6 @@ class Reporter:
             counts=self._unconfirmed,
             problem=f"handlers that timed out and still occupy a slot: {stuck}" if stuck else None,
             stopped=stopped,
-            every=timedelta(seconds=max(self._timings.report_interval, 1)),
+            every=every,
         )
         self._unconfirmed = None

@@ -16,6 +16,8 @@ class Timings:
     max_backoff: float = 5.0
     first_poll_pause: float = 0.01
     """The pause after an empty poll. It doubles with each one, up to `poll_interval`."""
+    max_short_poll_pause: float = 5.0
+    """Instead of doubling beyond this, the pause becomes `poll_interval`, so a server can sleep."""
     max_prefetch_wait: float = 0.5
     """The time after which the worker releases a job that has not started."""
     cancel_grace: float = 1.0
@@ -32,9 +34,14 @@ class Timings:
     """The pause after LISTEN was rejected or the probe failed."""
     first_report: float = 1.0
     """The delay of the first report, which would otherwise compete with the first claim."""
-    report_interval: float = 10.0
     final_report_timeout: float = 0.5
     """The wait of a stopping worker for its final report."""
+    first_sweep: float = 5.0
+    """The delay before a worker first asks whether a sweep is due."""
+    sweep_timeout: float = 300.0
+    """The wait for the response to a sweep."""
+    final_sweep_timeout: float = 15.0
+    """The wait of `run(until_idle=True)` for a sweep that is due."""
     restart_pause: float = 1.0
     """The minimum time between the starts of child processes that die while idle."""
 

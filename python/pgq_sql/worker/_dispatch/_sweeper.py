@@ -1,0 +1,122 @@
+"""Calls `sweep` whenever `reserve_sweep` gives this worker the turn."""
+
+from __future__ import annotations
+
+import math
+import random
+import threading
+import time
+from collections.abc import Callable
+from datetime import timedelta
+
+from ..._db._conninfo import Connection
+from .._database._access import DatabaseAccess
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._log import log
+from .._runtime._outage import UNREACHABLE, one_line
+from .._runtime._watchdog import Bell
+
+MAX_DELAY = 0.1
+"""The fraction of the interval by which a worker asks late, so that workers ask one by one."""
+ONLY_IF_UNFINISHED = timedelta(days=365)
+"""An interval so long that only a sweep that left work undone makes the next one due."""
+
+
+class Sweeper:
+    """Sweeps in its own thread, on a connection that is open only during the worker's turn."""
+
+    def __init__(
+        self, access: DatabaseAccess, interval: timedelta | None, on_swept: Callable[[], object]
+    ) -> None:
+        self._access, self._timings = access, access.timings
+        self._interval = interval
+        self._on_swept = on_swept
+        # A sweep visits every queue, so it can take longer than the worker's other calls.
+        self._timeout = CallTimeout(access.watchdog, access.timings.sweep_timeout)
+        self._bell = Bell()
+        self._closed = self._requested = self._failure_logged = False
+        self.running = False
+        self.awaited_until = math.inf
+        """The monotonic time at which the wait for `request` ends. It is -inf once it is served."""
+
+    def start(self) -> None:
+        """Start taking turns, unless sweeps are turned off."""
+        if self._interval is not None:
+            self.running = True
+            threading.Thread(
+                target=self._run, args=[self._interval], name="pgq-sweeper", daemon=True
+            ).start()
+
+    def request(self) -> None:
+        """Sweep now if a sweep is due, and then call `on_swept`. Only the first request counts."""
+        if not self._requested:
+            self.awaited_until = time.monotonic() + self._timings.final_sweep_timeout
+            self._requested = True
+            self._bell.ring()
+
+    def close(self) -> None:
+        """Start no further sweep. Closing the watchdog disconnects one that is in progress."""
+        self._closed = True
+        self._bell.ring()
+
+    def _run(self, interval: timedelta) -> None:
+        seconds = interval.total_seconds()
+        ask_at = time.monotonic() + min(self._timings.first_sweep, seconds)
+        while not self._closed:
+            awaited = self._requested and self.awaited_until > -math.inf
+            if not awaited and (pause := ask_at - time.monotonic()) > 0:
+                self._bell.wait(pause)
+                continue
+            due_in = self._take_turn(interval)
+            ask_at = time.monotonic() + due_in + random.uniform(0, MAX_DELAY * seconds)  # noqa: S311
+            if awaited:
+                self.awaited_until = -math.inf
+                self._on_swept()
+
+    def _take_turn(self, interval: timedelta) -> float:
+        """Sweep if it is this worker's turn, and return the seconds until the next sweep is due."""
+        try:
+            if due_in := self._ask(interval):
+                return due_in
+            with self._access.database.connect() as conn:
+                self._sweep(conn)
+        except Exception as error:
+            if self._failure_logged or self._closed or self._access.watchdog.aborting:
+                log.debug("cannot sweep: %s", one_line(error))
+            else:
+                self._failure_logged = True
+                log.warning("cannot sweep: %s", one_line(error))
+        return interval.total_seconds()
+
+    def _ask(self, interval: timedelta) -> float:
+        """Call `reserve_sweep` on a pooled connection, if the schema and the role allow it."""
+        if not self._access.outage.cause:
+            try:
+                with self._access.borrow() as conn:
+                    if self._access.can_call(conn, "reserve_sweep", "sweep"):
+                        return self._reserve(conn, interval)
+            except UNREACHABLE as error:
+                # The dispatcher logs outages.
+                log.debug("cannot reserve a sweep: %s", one_line(error))
+        return interval.total_seconds()
+
+    def _reserve(self, conn: Connection, interval: timedelta) -> float:
+        ((due_in,),) = self._access.database.execute(conn, "reserve_sweep", every=interval)
+        seconds: float = due_in.total_seconds()
+        return seconds
+
+    def _sweep(self, conn: Connection) -> None:
+        """Sweep until no work is left or another worker has taken over."""
+        while not self._closed:
+            started_at = time.monotonic()
+            with self._timeout.guard(conn):
+                counts = self._access.database.execute(conn, "sweep").fetchall()
+                finished = self._reserve(conn, ONLY_IF_UNFINISHED) > 0
+            log.debug("swept: %s", {task: count for task, count in counts if count})
+            if self._failure_logged:
+                self._failure_logged = False
+                log.info("sweeping resumed")
+            if finished:
+                return
+            # Catching up uses at most half of one server process.
+            self._bell.wait(time.monotonic() - started_at)

@@ -1,0 +1,41 @@
+-- reserve_sweep: selects one caller per interval to call sweep.
+--
+-- Locks:  tries an advisory lock on the value of last_sweep.
+-- Raises: 22023 if every is null or not positive.
+-- Notes:  The lock selects one of the callers that read the same value. That caller changes the
+--         value, so its lock does not affect the next turn even if its transaction stays open.
+--         A start in the future means that the clock was set back, and makes a sweep due.
+create or replace function reserve_sweep(every interval default '1 minute')
+returns interval
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  started constant bigint := (select s.last_value from last_sweep s);
+  elapsed constant interval := _now() - to_timestamp(started / 1000.0);
+begin
+  if (every > interval '0') is not true then
+    raise exception 'every is % but must be positive', coalesce(every::text, 'null')
+      using errcode = '22023';
+  end if;
+  if started > 0 and elapsed >= interval '0' and elapsed < every then
+    return every - elapsed;
+  end if;
+  if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
+    return every;
+  end if;
+  if started <> (select s.last_value from last_sweep s) then
+    return every;
+  end if;
+  perform _record_sweep();
+  return interval '0';
+end
+$$;
+
+comment on function reserve_sweep is
+  'Lets workers take turns to call sweep. Returns zero if the caller should call sweep now: no '
+  'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
+  'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
+  'call again. Errors: 22023.';
