@@ -278,7 +278,7 @@ def _contexts_in_a_loop() -> None:
     raise first
 
 
-@case("ValueError", "caused by", "Mute")
+@case("ValueError", "direct cause", "Mute")
 def _a_cause_without_text() -> None:
     raise ValueError from hostile("Mute", __str__=endless)
 

@@ -1,4 +1,4 @@
-"""Escapes error texts, worker labels and progress for a database that cannot store them.
+"""Escapes errors, worker labels and progress for a database that cannot store them.
 
 These arguments only describe a run, so an escaped value is better than a failed call. Payloads,
 results and keys are never changed.
@@ -63,7 +63,7 @@ def _label(text: str, encoding: str) -> str:
     return text.encode("ascii", "backslashreplace")[:LABEL_BYTES].decode()
 
 
-def _progress(json: str, encoding: str) -> str:
+def _json(json: str, encoding: str) -> str:
     # The second backslash keeps the server's JSON parser from decoding the escape.
     return _escape(json, encoding, prefix="\\")
 
@@ -71,7 +71,8 @@ def _progress(json: str, encoding: str) -> str:
 _ESCAPES: dict[str, Callable[[str, str], str]] = {
     "error": _error,
     "errors": _error,
-    "progress": _progress,
-    "progresses": _progress,
+    "error_details": _json,
+    "progress": _json,
+    "progresses": _json,
     "worker": _label,
 }

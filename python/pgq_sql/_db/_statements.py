@@ -34,6 +34,12 @@ Adapter: TypeAlias = Callable[[str, object], object]
 """Validates and converts a value. Receives the argument's name for use in error messages."""
 
 
+class JsonText(str):
+    """An element of `error_details` that the worker has encoded, bypassing the client's `dumps`."""
+
+    __slots__ = ()
+
+
 class Statements:
     """Builds and caches the statements for one schema."""
 
@@ -108,6 +114,8 @@ class Statements:
             return [one if type(one) is plain or one is None else adapt(name, one) for one in items]
         if name in NULLABLE:
             return dumps_each(self._dumps, items)
+        if name == "error_details" and JsonText in map(type, items):
+            return [item and str(item) for item in items]
         texts = iter(dumps_each(self._dumps, [item for item in items if item is not None]))
         return [None if item is None else next(texts) for item in items]
 

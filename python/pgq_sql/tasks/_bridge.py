@@ -7,13 +7,13 @@ import os
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future, wait
-from contextvars import copy_context
+from contextvars import Context, copy_context
 from datetime import timedelta
 from functools import cache, partial
 
 from .._db import _fork
 from ..worker import Lost, Snooze
-from ..worker._internal import _django, in_thread
+from ..worker._internal import _django, adopt, in_thread
 
 LOST_CHECK_INTERVAL = 0.05
 
@@ -40,12 +40,13 @@ def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
 
     with _fork.lock:
         loop = _shared_loop(os.getpid())
-    loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run())))
+    context = copy_context()
+    loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run(), context=context)))
     while not wait([outcome], LOST_CHECK_INTERVAL).done:
         if lost:
             loop.call_soon_threadsafe(started.result().cancel)
             break
-    return _result(outcome)
+    return _result(outcome, context)
 
 
 async def run_in_thread(function: Callable[[], object]) -> object:
@@ -60,18 +61,20 @@ async def run_in_thread(function: Callable[[], object]) -> object:
         finally:
             _django.close_connections()
 
-    finished = in_thread(partial(copy_context().run, run), "pgq-task")
+    context = copy_context()
+    finished = in_thread(partial(context.run, run), "pgq-task")
     try:
         await asyncio.shield(finished)
     except asyncio.CancelledError:
         # The thread cannot be interrupted, so it keeps its slot until the worker abandons it.
         await finished
         raise
-    return _result(outcome)
+    return _result(outcome, context)
 
 
-def _result(outcome: Future[object]) -> object:
+def _result(outcome: Future[object], context: Context) -> object:
     # Future.result() ignores an exception whose truth value is false.
     if (error := outcome.exception()) is not None:
+        adopt(context)  # for the log record of the failure
         raise error
     return outcome.result()

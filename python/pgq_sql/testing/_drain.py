@@ -40,6 +40,7 @@ from ..worker._internal import (
     call_handler,
     is_pattern,
     job_factory,
+    log_outcome,
     outcome,
 )
 from ._asserts import every_job
@@ -333,4 +334,5 @@ class _InlineWorker:
         pending = self._settler.begin([settlement])
         self._round_trip.run(pending, [])
         self._settler.complete(pending)
-        return outcome(settlement)
+        log_outcome(settlement, result := outcome(settlement))
+        return result

@@ -23,6 +23,7 @@ from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._handlers._held_job import HeldJob
 from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
+from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome
 from ._runners._coroutines import in_thread
 from ._runtime._call_timeout import CallTimeout

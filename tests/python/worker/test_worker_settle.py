@@ -36,8 +36,9 @@ class TestSettle:
         assert self.run_once(client, fail).retried == 1
         lines = last_error(conn).splitlines()
         assert lines[0] == "ValueError: no good: {'a': 1}"
-        assert "in fail" in lines[-2]
-        assert lines[-1].strip().startswith('raise ValueError(f"no good')
+        assert lines[1] == "Traceback (most recent call last):"
+        assert lines[-3].endswith("in fail")
+        assert lines[-2].strip().startswith('raise ValueError(f"no good')
 
     def test_failed_last_attempt_is_dead_lettered(self, client, conn):
         def fail(_):
@@ -56,7 +57,7 @@ class TestSettle:
 
         assert self.run_once(client, later) == Report(claimed=1, retried=1)
         assert states(conn) == [("scheduled", 1)]
-        assert last_error(conn) == "not yet\ncaused by KeyError: 'cause'"
+        assert last_error(conn).startswith("not yet\ncaused by KeyError: 'cause'\n")
 
     def test_retry_with_the_backoff(self, client):
         def again(job):

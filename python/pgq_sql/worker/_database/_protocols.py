@@ -136,6 +136,8 @@ class CombinedCall(ClaimProtocol):
                 "delays": [one.delay for one in settlements],
                 "resent": [one.resent for one in settlements],
             }
+            if any(one.exception_class for one in settlements):
+                details["error_details"] = [one.error_details for one in settlements]
         keep_dones = [one.job._transaction.keep_done for one in settlements]
         if keep_dones.count(None) < len(keep_dones):
             details["keep_dones"] = keep_dones

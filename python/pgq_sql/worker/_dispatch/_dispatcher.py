@@ -19,7 +19,8 @@ from .._database._settler import Settler
 from .._handlers._consumers import AnyConsumer, BatchConsumer
 from .._handlers._held_job import HeldJob
 from .._handlers._jobs import batch_of
-from .._handlers._settlements import Settlement, log_outcome, outcome
+from .._handlers._outcome_log import log_outcome
+from .._handlers._settlements import Settlement, outcome
 from .._options import Options
 from .._runners._call import (
     ABANDONED,

@@ -1,69 +1,65 @@
-"""Formats a handler's exception as text that PostgreSQL can store."""
+"""Describes a handler's exception for the job's error history and for the log."""
 
 from __future__ import annotations
 
-import traceback
-from collections.abc import Iterable
+from contextlib import suppress
+from typing import NamedTuple
 
-from . import _django
+from ..._controls import escaped
+from ._traceback import NAME_LIMIT, Traceback, class_path, headline, message
 
 ERROR_LIMIT = 4000
 """The maximum length of the error text stored with a job, in characters."""
-NAME_LIMIT = 300
-MESSAGE_LIMIT = 1000
-FRAMES = 6
+
+
+class Description(NamedTuple):
+    """What the worker records about an exception."""
+
+    text: str
+    """The headline or the reason, and then the traceback."""
+    class_path: str | None
+    log_text: str | None
+    """The traceback to log in place of Python's, if that is unsafe to print."""
+
+
+def describe(error: BaseException, package: str | None = None) -> Description:
+    """Describe an exception. Never raises. See `Traceback` for `package`."""
+    return _describe(headline(error), error, error, package)
+
+
+def describe_reason(error: BaseException, package: str | None = None) -> Description:
+    """Describe a `Retry` or `DeadLetter`: its reason, and the exception that it was raised from."""
+    if (cause := error.__cause__) is not None:
+        return _describe(f"{message(error)}\ncaused by {headline(cause)}", error, cause, package)
+    return _describe(message(error), error, None, package)
 
 
 def error_text(error: BaseException) -> str:
-    """Return the exception's type, message, cause and innermost frames. Never raises."""
-    lines: list[str] = []
-    for part in (lambda one: [_headline(one)], _cause, _frames):
-        try:
-            lines += part(error)
-        except BaseException:
-            lines.append("(details unavailable)")
-    return _storable(lines)
+    """Return the exception's type and message, and then its traceback. Never raises."""
+    return describe(error).text
 
 
-def reason_text(error: BaseException) -> str:
-    """Return the reason given in a `Retry` or `DeadLetter`, and its cause."""
-    return _storable([_message(error), *_cause(error)])
-
-
-def _cause(error: BaseException) -> list[str]:
-    return [] if error.__cause__ is None else [f"caused by {_headline(error.__cause__)}"]
-
-
-def _frames(error: BaseException) -> list[str]:
-    if error.__traceback__ is None:
-        return []
-    # Skip the first frames, which are the worker's call of the handler.
-    start = error.__traceback__.tb_next
-    while start is not None and start.tb_frame.f_globals is vars(_django):
-        start = start.tb_next
-    frames = traceback.extract_tb(start, limit=-FRAMES)
-    return [line.rstrip() for line in frames.format()]
-
-
-def _storable(lines: Iterable[str]) -> str:
-    # Escape NUL and lone surrogates, which PostgreSQL would reject.
-    text = "\n".join(lines)[:ERROR_LIMIT].replace("\0", "\\0")
-    return text.encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
-
-
-def _headline(error: BaseException) -> str:
-    kind = type(error)
-    module = "" if kind.__module__ == "builtins" else f"{kind.__module__}."
-    name = f"{module}{kind.__qualname__}"[:NAME_LIMIT]
-    message = _message(error)
-    return name + (f": {message}" if message else "")
-
-
-def _message(error: BaseException) -> str:
+def _describe(
+    first: str, error: BaseException, cause: BaseException | None, package: str | None
+) -> Description:
+    first, path, log_text = _storable(first)[: ERROR_LIMIT // 2], None, None
     try:
-        return str(error)[:MESSAGE_LIMIT]
+        traceback = Traceback(error, package)
+        rest = traceback.format(ERROR_LIMIT - len(first) - 1)
+        if not traceback.is_plain:
+            log_text = rest or escaped(first)
     except BaseException:
-        return "(message unavailable)"
+        rest = log_text = "(traceback unavailable)"
+    if cause is None:
+        return Description(first, None, log_text)
+    with suppress(BaseException):
+        path = _storable(class_path(cause)[:NAME_LIMIT])
+    return Description(_storable(f"{first}\n{rest}" if rest else first), path, log_text)
+
+
+def _storable(text: str) -> str:
+    # Escape NUL and lone surrogates, which PostgreSQL would reject.
+    return text.replace("\0", "\\0").encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
 
 
 def type_name(error: BaseException) -> str:

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from . import _django
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob
+from ._outcome_log import log_failures
 from ._settlements import Settlement, from_exception, from_result, released
 
 
@@ -35,9 +36,13 @@ def call_handler(
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
-        return from_result(consumer, jobs, result)
+        settlements = from_result(consumer, jobs, result)
+        if result is None:
+            return settlements
     except BaseException as error:
-        return from_exception(consumer, jobs, error)
+        settlements = from_exception(consumer, jobs, error)
+    log_failures(settlements)
+    return settlements
 
 
 async def call_async_handler(
@@ -51,8 +56,12 @@ async def call_async_handler(
     try:
         work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
         result = await call(consumer.handler, work, returned=returned)
-        return from_result(consumer, jobs, result)
+        settlements = from_result(consumer, jobs, result)
+        if result is None:
+            return settlements
     except BaseException as error:
         if cancelled() and issubclass(type(error), asyncio.CancelledError):
             return released(jobs)
-        return from_exception(consumer, jobs, error)
+        settlements = from_exception(consumer, jobs, error)
+    log_failures(settlements)
+    return settlements

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import inspect
-import logging
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
 from typing import Literal, TypeAlias
 
+from ..._db._json import dumps
+from ..._db._statements import JsonText
 from ...models import Unreadable
-from .._runtime._log import log_job
 from ._consumers import AnyConsumer, BatchConsumer
-from ._error_text import error_text, reason_text, type_name
+from ._error_text import Description, describe, describe_reason, type_name
 from ._held_job import ACK_COMMITTED, NO_ACK, HeldJob, checked_delay
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
@@ -57,10 +58,22 @@ class Settlement:
     error: str | None = None
     delay: timedelta | None = None
     result: object = None
+    exception_class: str | None = None
+    """The import path of the exception's class."""
+    logged: str | None = None
+    """The outcome that was logged when the handler failed."""
+    failure: tuple[BaseException, Description] | None = None
+    """The handler's exception, until it has been logged."""
     response: str | None = None
     in_doubt: bool = False
     """True if it was sent without a response, so that it may have been committed."""
     rejections: int = 0
+
+    @property
+    def error_details(self) -> JsonText | None:
+        """The details to store with the error."""
+        path = self.exception_class
+        return None if path is None else JsonText(dumps({"exception": path}))
 
     @property
     def resent(self) -> bool:
@@ -99,7 +112,14 @@ def from_exception(
     consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
 ) -> list[Settlement]:
     """Return the settlements for a handler that raised `error`."""
-    return [_classify_safely(consumer, job, error) for job in jobs]
+    # Format the traceback once for a batch. Only a committed ack makes a job's settlement differ.
+    known: dict[bool, Settlement] = {}
+    settlements = []
+    for job in jobs:
+        if (committed := job._transaction.ack is ACK_COMMITTED) not in known:
+            known[committed] = _classify_safely(consumer, job, error)
+        settlements.append(replace(known[committed], job=job))
+    return settlements
 
 
 def from_unreadable(job: HeldJob) -> Settlement | None:
@@ -107,8 +127,10 @@ def from_unreadable(job: HeldJob) -> Settlement | None:
     if Unreadable not in (type(job.payload), type(job.headers)):
         return None
     name = "payload" if type(job.payload) is Unreadable else "headers"
-    error = error_text(getattr(job, name).error)
-    return Settlement(job, "retry", f"cannot decode the {name}\n{error}")
+    error = getattr(job, name).error
+    settlement = _failed(job, "retry", error, describe(error))
+    settlement.error = f"cannot decode the {name}\n{settlement.error}"
+    return settlement
 
 
 def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
@@ -146,21 +168,38 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 
 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    options = consumer._for_job(job)
+    package = _package_of(getattr(options, "handler", None))
     if job._transaction.ack is ACK_COMMITTED:
-        return Settlement(job, "ack", error=error_text(error))
+        return _failed(job, "ack", error, describe(error, package))
     match error:
         case Retry():
             delay = None if error.delay is None else checked_delay(error.delay)
-            return Settlement(job, "retry", reason_text(error), delay)
+            return _failed(job, "retry", error, describe_reason(error, package), delay)
         case DeadLetter():
-            return Settlement(job, "dead_letter", reason_text(error))
+            return _failed(job, "dead_letter", error, describe_reason(error, package))
         case Snooze():
             return Settlement(job, "release", delay=checked_delay(error.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
-    fatal = consumer._for_job(job).dead_letter_on
-    verb: Verb = "dead_letter" if isinstance(error, fatal) else "retry"
-    return Settlement(job, verb, error_text(error))
+    verb: Verb = "dead_letter" if isinstance(error, options.dead_letter_on) else "retry"
+    return _failed(job, verb, error, describe(error, package))
+
+
+def _failed(
+    job: HeldJob,
+    verb: Verb,
+    error: BaseException,
+    description: Description,
+    delay: timedelta | None = None,
+) -> Settlement:
+    text, path, _ = description
+    return Settlement(job, verb, text, delay, exception_class=path, failure=(error, description))
+
+
+def _package_of(handler: object) -> str:
+    function = handler.func if isinstance(handler, partial) else handler
+    return str(getattr(function, "__module__", None)).partition(".")[0]
 
 
 def outcome(settlement: Settlement) -> str:
@@ -173,18 +212,3 @@ def outcome(settlement: Settlement) -> str:
     if response == "retried" and settlement.job.attempt >= settlement.job.max_attempts:
         return "dead"  # the response to a resent retry
     return "lost" if response is None or response == "gone" else response
-
-
-def log_outcome(settlement: Settlement, outcome: str) -> None:
-    """Log the outcome unless it is an ordinary ack or release."""
-    job, reason = settlement.job, (settlement.error or "").partition("\n")[0]
-    if outcome == "lost" and settlement.verb == "abandon":
-        log_job(logging.WARNING, job, "%s", reason)
-    elif outcome == "lost":
-        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, settlement.response)
-    elif outcome == "dead":
-        log_job(logging.ERROR, job, "dead-lettered: %s", reason)
-    elif outcome == "retried":
-        log_job(logging.WARNING, job, "will be retried: %s", reason)
-    elif outcome == "acked" and settlement.error not in (None, NOT_COMMITTED):
-        log_job(logging.ERROR, job, "handler failed after the ack: %s", reason)

@@ -35,6 +35,7 @@ from .._handlers._error_text import error_text
 from .._handlers._held_job import Lost, TransactionState
 from .._handlers._invoke import call_handler
 from .._handlers._jobs import batch_of, job_factory
+from .._handlers._outcome_log import log_failures
 from .._handlers._settlements import Settlement, from_unreadable
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._encoded import Encoded
@@ -60,14 +61,14 @@ def main(descriptor: int) -> None:
         stack.enter_context(handle_signals(lambda: None))
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
         try:
-            preparation, levels, label = pipe.recv()
+            preparation, log_settings, label = pipe.recv()
             # With this flag, multiprocessing rejects a module that runs the worker on import.
             vars(current_process())["_inheriting"] = True
             spawn.prepare(preparation)
             (load,) = pipe.recv()
             application = load()
             del vars(current_process())["_inheriting"]
-            forward_logs(levels, partial(parent.send, "log"))
+            forward_logs(log_settings, partial(parent.send, "log"))
             handlers = Handlers(application, label, parent, stack)
         except BaseException as error:
             parent.send("failed", error_text(error))
@@ -186,6 +187,7 @@ class Handlers:
                 settlements.append(failure)
             else:
                 jobs.append(job)
+        log_failures(settlements)
         if jobs:
             settlements += self._context.copy().run(
                 call_handler,
@@ -193,12 +195,12 @@ class Handlers:
                 batch_of(jobs),
                 partial(parent.send, "returned"),
             )
-        parent.finish(
-            [
-                (one.job.key, one.verb, one.error, one.delay, _encode_result(self._client, one))
-                for one in settlements
-            ]
-        )
+        parent.finish([self._as_row(one) for one in settlements])
+
+    def _as_row(self, one: Settlement) -> tuple[object, ...]:
+        """Return the first fields of a settlement, with the job's key in place of the job."""
+        result = _encode_result(self._client, one)
+        return one.job.key, one.verb, one.error, one.delay, result, one.exception_class, one.logged
 
 
 def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:

@@ -29,7 +29,7 @@ from .._runtime._log import log
 from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
 from ._group import ProcessGroup
-from ._logs import handle_forwarded, log_levels
+from ._logs import handle_forwarded, log_settings
 
 CHECK_INTERVAL = 0.1
 """Seconds between checks of a child and of `job.lost`."""
@@ -133,7 +133,7 @@ class ProcessRunner:
             self._fail(error)
 
     def _initialize(self, child: ProcessGroup) -> None:
-        child.send(self._preparation, log_levels(), self._label)
+        child.send(self._preparation, log_settings(), self._label)
         child.send(self._load)
         while not self._closed.is_set():
             match _receive(child):

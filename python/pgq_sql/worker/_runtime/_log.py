@@ -3,28 +3,31 @@
 from __future__ import annotations
 
 import logging
-import re
 from contextlib import suppress
+from types import TracebackType
+from typing import TypeAlias
 
-from ..._controls import CONTROLS
+from ..._controls import escaped
 from ..._task_names import shown_task
 from ...models import Job
 from ._encoded import decoded
 
 log = logging.getLogger("pgq_sql.worker")
 
+ExcInfo: TypeAlias = tuple[type[BaseException], BaseException, TracebackType | None]
 
-def _escaped(found: re.Match[str]) -> str:
-    return ascii(found[0])[1:-1]
+_EXC_TEXT = "pgq_sql_exc_text"
 
 
 def _escape_controls(record: logging.LogRecord) -> bool:
     # Leave a formatting error to the log handler: raised here, it would reach the caller.
     with suppress(Exception):
-        message, count = CONTROLS.subn(_escaped, record.getMessage())
+        message = record.getMessage()
         # Change the record only if necessary: error trackers group records by their template.
-        if count:
-            record.msg, record.args = message, ()
+        if (safe := escaped(message)) != message:
+            record.msg, record.args = safe, ()
+    # A formatter prints `exc_text` in place of `exc_info`, but `extra` cannot set that attribute.
+    record.exc_text = vars(record).pop(_EXC_TEXT, record.exc_text)
     return True
 
 
@@ -34,13 +37,20 @@ for _name in ("metrics", "testing", "web", "worker"):
 
 
 def log_job(
-    level: int, job: Job, message: str, *values: object, logger: logging.Logger = log
+    level: int,
+    job: Job,
+    message: str,
+    *values: object,
+    logger: logging.Logger = log,
+    exc_info: ExcInfo | None = None,
+    exc_text: str | None = None,
 ) -> None:
     """Log a message about a job, with `job_id`, `queue`, `attempt` and any `task` as fields."""
     fields = {"job_id": job.job_id, "queue": job.queue, "attempt": job.attempt}
     if task := shown_task(decoded(job.headers)):
-        fields["task"] = CONTROLS.sub(_escaped, task)
+        fields["task"] = escaped(task)
         message, values = f"task %s: {message}", (fields["task"], *values)
-    logger.log(
-        level, f"job %s in queue %s: {message}", job.job_id, job.queue, *values, extra=fields
-    )
+    if exc_text is not None:
+        fields[_EXC_TEXT] = exc_text
+    message = f"job %s in queue %s: {message}"
+    logger.log(level, message, job.job_id, job.queue, *values, exc_info=exc_info, extra=fields)
