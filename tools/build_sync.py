@@ -23,6 +23,7 @@ NAMES = {
     "AsyncPool": "Pool",
     "async_evaluated": "evaluated",
     "async_joined": "joined",
+    "async_polled": "polled",
     "async_shared": "shared",
     "async_sleep": "sleep",
     "asyncio": "threading",

@@ -16,6 +16,7 @@ from ._sync.connections import Source
 from ._sync.connector import Guard
 from ._sync.database import Database, Row
 from ._sync.isolation import queue_transaction, read_committed
+from ._waiting import default_wait_hooks, wait_hook
 
 __all__ = [
     "AsyncDatabase",
@@ -24,10 +25,13 @@ __all__ = [
     "Source",
     "blocking_client",
     "database_of",
+    "default_wait_hooks",
     "for_handlers",
     "for_worker",
     "queue_transaction",
     "read_committed",
+    "running_loop",
+    "wait_hook",
     "with_database",
 ]
 

@@ -58,7 +58,12 @@ class LoopConnector(Connector):
         opened: concurrent.futures.Future[AnyConnection] = concurrent.futures.Future()
 
         async def open_and_deliver() -> None:
-            conn = await connector.open_configured()
+            try:
+                conn = await connector.open_configured()
+            except (SystemExit, KeyboardInterrupt) as error:  # these would end the loop
+                if opened.set_running_or_notify_cancel():
+                    opened.set_exception(error)
+                return
             if opened.set_running_or_notify_cancel():
                 opened.set_result(conn)
             else:

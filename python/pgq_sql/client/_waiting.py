@@ -4,13 +4,33 @@ from __future__ import annotations
 
 import math
 import time
+from contextvars import ContextVar
 from datetime import timedelta
-from typing import Any
+from typing import Any, Protocol
 
 from ..errors import InvalidArgument, JobCancelled, JobFailed, ResultNotKept, WaitTimeout
 from ..models import JobResult
 
 MIN_PAUSE, MAX_PAUSE = 0.005, 0.5
+
+
+class WaitHook(Protocol):
+    """Is called each time a wait finds its job unfinished. True means: poll again at once."""
+
+    def polled(self, job_id: int, has_timeout: bool) -> bool: ...
+
+    async def async_polled(self, job_id: int, has_timeout: bool) -> bool: ...
+
+
+wait_hook: ContextVar[WaitHook] = ContextVar("pgq_sql.wait_hook")
+"""The hook of the worker or drain that runs the current handler."""
+default_wait_hooks: list[WaitHook] = []
+"""The last of these applies in every thread, except in handlers."""
+
+
+def current_hook() -> WaitHook | None:
+    """Return the hook that applies to a wait in this context."""
+    return wait_hook.get(None) or next(reversed(default_wait_hooks), None)
 
 
 class Pauses:

@@ -4,26 +4,39 @@ from __future__ import annotations
 
 import asyncio
 import os
-import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future, wait
+from contextlib import closing
 from contextvars import Context, copy_context
 from datetime import timedelta
-from functools import cache, partial
+from functools import partial
 
 from .._db import _fork
+from ..client._internal import running_loop
+from ..errors import InvalidState
 from ..worker import Lost, Snooze
-from ..worker._internal import _django, adopt, in_thread
+from ..worker._internal import _django, adopt, in_thread, log_failure, new_thread, run_until_done
 
 LOST_CHECK_INTERVAL = 0.05
 
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+"""The loop of each process id. Tasks share it, because pools and sessions bind to one loop."""
 
-@cache
-def _shared_loop(_pid: int) -> asyncio.AbstractEventLoop:
-    """Start the process's loop. Tasks share it, because pools and sessions bind to one loop."""
-    loop = asyncio.SelectorEventLoop()
-    threading.Thread(target=loop.run_forever, name="pgq-tasks-loop", daemon=True).start()
-    return loop
+
+def _shared_loop() -> asyncio.AbstractEventLoop:
+    """Return the process's loop, and start a new one if it has none that is open."""
+    with _fork.lock:
+        loop = _loops.get(os.getpid())
+        if loop is None or loop.is_closed():
+            loop = asyncio.SelectorEventLoop()
+            new_thread(partial(_run_loop, loop), "pgq-tasks-loop", log_failure).start()
+            _loops[os.getpid()] = loop
+        return loop
+
+
+def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
+    with closing(loop):
+        run_until_done(loop, loop.create_future())
 
 
 def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
@@ -38,14 +51,28 @@ def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
             ours = lost and isinstance(error, asyncio.CancelledError)
             outcome.set_exception(Snooze(timedelta(0)) if ours else error)
 
-    with _fork.lock:
-        loop = _shared_loop(os.getpid())
+    def cancel() -> None:
+        started.result().cancel()
+
+    if (loop := _shared_loop()) is running_loop():
+        if asyncio.iscoroutine(awaitable):
+            awaitable.close()
+        raise InvalidState(
+            "the task cannot run, because another task blocks the event loop while it waits",
+            hint="In a coroutine, await async_result() instead of calling result().",
+        )
     context = copy_context()
     loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run(), context=context)))
+    cancelled = False
     while not wait([outcome], LOST_CHECK_INTERVAL).done:
-        if lost:
-            loop.call_soon_threadsafe(started.result().cancel)
-            break
+        if loop.is_closed():
+            raise InvalidState("the tasks' event loop has ended")
+        if started.done() and started.result().done() and not outcome.done():
+            # The task was cancelled before its first step.
+            raise Snooze(timedelta(0)) if lost else asyncio.CancelledError
+        if lost and not cancelled:
+            cancelled = True
+            loop.call_soon_threadsafe(cancel)
     return _result(outcome, context)
 
 

@@ -26,8 +26,10 @@ from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome
 from ._runners._coroutines import in_thread
+from ._runners._loops import run_resuming, run_until_done
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
+from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
 from ._runtime._timings import TIMINGS

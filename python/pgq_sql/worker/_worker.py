@@ -29,9 +29,11 @@ from ._process._application import Application, HasApplication
 from ._process._runner import ProcessRunner
 from ._runners._call import Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
+from ._runners._loops import containing_exits, report_exit
 from ._runners._threads import ThreadRunner
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import passing_json_through
+from ._runtime._failures import exit_as_error, log_error
 from ._runtime._log import log
 from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
@@ -69,6 +71,7 @@ class _Worker(HasApplication):
         # Reentrant, because signal handlers call stop().
         self._lock = threading.RLock()
         self._dispatcher: Dispatcher | None = None
+        self._runner: AsyncRunner | None = None
         self._stopping = self._aborting = self._closed = False
 
     @property
@@ -81,6 +84,8 @@ class _Worker(HasApplication):
         """Return the worker's liveness and readiness. This makes no database call."""
         if (dispatcher := self._dispatcher) is None:
             return Health(live=False, ready=False, problems=("the worker is not running",))
+        if self._runner is not None and self._runner.loop_stopped:
+            return Health(live=False, ready=False, problems=("the event loop is not running",))
         return dispatcher.health()
 
     def stop(self, *, now: bool = False) -> None:
@@ -132,7 +137,7 @@ class _Worker(HasApplication):
                 application = replace(self._application, client=client)
                 runner = ProcessRunner(self.worker, options, application, self._fail)
                 start_runner = runner.start
-            watchdog = Watchdog()
+            watchdog = Watchdog(self._fail)
             call_timeout = CallTimeout(watchdog, options.timings.call_timeout)
             blocking = client if isinstance(client, Client) else blocking_client(client)
             # Use a separate pool, because handlers may hold all of the client's connections.
@@ -159,9 +164,10 @@ class _Worker(HasApplication):
             return self._dispatcher
 
     def _fail(self, error: Exception) -> None:
-        log.error("worker stopped by an error: %s", error)
-        self._failure = error
-        self.stop()
+        if self._failure is None:
+            self._failure = error
+            self.stop()
+            log_error("worker stopped by an error: %s", error, error=error.__cause__)
 
     def _result(self) -> Report:
         if self._failure is not None:
@@ -251,7 +257,7 @@ class Worker(_Worker):
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later.
         """
-        with handle_signals(self._on_signal) if signals else nullcontext():
+        with exit_as_error(), handle_signals(self._on_signal) if signals else nullcontext():
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
             transactions = for_handlers(client, self._options.concurrency, self.worker)
@@ -313,14 +319,18 @@ class AsyncWorker(_Worker):
         Cancelling this coroutine has the effect of `stop(now=True)`. See `Worker.run` for `signals`
         and `until_idle`.
         """
-        tasks = AsyncRunner(self._options.concurrency)
+        tasks = self._runner = AsyncRunner(self._options.concurrency)
 
         def on_signal() -> None:
             self._on_signal()
             if self._aborting:
                 tasks.interrupt()
 
-        with handle_signals(on_signal) if signals else nullcontext():
+        with (
+            exit_as_error(),
+            containing_exits(asyncio.get_running_loop()),
+            handle_signals(on_signal) if signals else nullcontext(),
+        ):
             # A pool's callbacks must run in this loop. The constructor may have run outside it.
             self._client = blocking_client(self._async_client)
             client, options = self._async_client, self._options
@@ -349,6 +359,7 @@ class AsyncWorker(_Worker):
                 await asyncio.wait([running], timeout=SIGNAL_CHECK_INTERVAL)
             except asyncio.CancelledError as error:
                 cancelled = error
+                report_exit()
                 self.stop(now=True)
         running.result()
         if cancelled is not None:

@@ -18,7 +18,7 @@ from ...errors import InvalidArgument
 from ...health import serve_health
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Report, Schedule, Worker
-from ...worker._internal import TaskRegistry
+from ...worker._internal import TaskRegistry, run_resuming
 from .._command import Invocation, Result, command
 from .._connection import check_dsn, grant_hint
 from .._input.handlers import (
@@ -279,7 +279,7 @@ def _run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Report:
         # unless the application has installed another.
         loop_factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
         with asyncio.Runner(loop_factory=loop_factory) as runner:
-            return runner.run(_run_async(worker, until_idle))
+            return run_resuming(runner, _run_async(worker, until_idle))
 
 
 async def _run_async(worker: AsyncWorker, until_idle: bool) -> Report:

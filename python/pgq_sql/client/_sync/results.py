@@ -8,7 +8,7 @@ from typing import Any
 from ..._db._caller_transaction import Joinable
 from ...models import JobResult
 from .._variants import sleep
-from .._waiting import Pauses, result_of
+from .._waiting import Pauses, current_hook, result_of
 from .base import BaseClient
 
 
@@ -30,7 +30,8 @@ class ReadingResults(BaseClient):
         and `ResultNotKept` at once if the job has no `keep_done` or is not stored. Commit the
         enqueue first. Holds no connection between polls. Requires schema release 0002.
         """
-        pauses = Pauses(job_id, timeout)
+        pauses, hook = Pauses(job_id, timeout), current_hook()
         while (found := self.get_result(job_id)) and found.state == "live" and found.kept:
-            sleep(pauses.next())
+            if not (hook and hook.polled(job_id, timeout is not None)):
+                sleep(pauses.next())
         return result_of(job_id, found)

@@ -14,6 +14,7 @@ from ...client._internal import read_committed
 from ...models import Extension
 from .._handlers._held_job import NO_ACK, HeldJob, ids_and_tokens
 from .._runtime._call_timeout import NoResponse
+from .._runtime._failures import new_thread
 from .._runtime._log import log
 from ._access import DatabaseAccess
 
@@ -82,7 +83,7 @@ class Leases:
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
         self._closed = False
         access.watchdog.add(self._check_deadlines)
-        self._thread = threading.Thread(target=self._run, name="pgq-leases", daemon=True)
+        self._thread = new_thread(self._run, "pgq-leases", access.watchdog.fail)
         self._thread.start()
 
     def add(self, jobs: Iterable[HeldJob], sent_at: float) -> None:

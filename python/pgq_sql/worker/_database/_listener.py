@@ -5,7 +5,6 @@ from __future__ import annotations
 import secrets
 import selectors
 import socket
-import threading
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
@@ -19,6 +18,7 @@ from ..._db import _fork
 from ..._db._conninfo import Connection
 from ...client._internal import read_committed
 from ...errors import InvalidState, QueueNotFound
+from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
 from ._access import DatabaseAccess
@@ -52,7 +52,7 @@ class Listener:
         self._wakeup_reader.setblocking(False)
         self._wakeup_writer.setblocking(False)
         access.database.sessions.on_replace.add(self._interrupt)
-        self._thread = threading.Thread(target=self._run, name="pgq-listener", daemon=True)
+        self._thread = new_thread(self._run, "pgq-listener", access.watchdog.fail)
         self._thread.start()
 
     def watch(self, queues: frozenset[str]) -> None:

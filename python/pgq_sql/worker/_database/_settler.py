@@ -39,7 +39,7 @@ class Settler:
         """Drop the result unless the client can serialize it."""
         try:
             self._access.database.statements.call("ack", {"result": settlement.result})
-        except Exception:
+        except BaseException:  # the application's `dumps` may raise anything
             self._drop_result(settlement, "not JSON serializable")
 
     def begin(self, settlements: Sequence[Settlement]) -> list[Settlement]:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from operator import attrgetter
 
 from .._handlers._held_job import HeldJob
-from .._handlers._settlements import Settlement, from_timeout, released
+from .._handlers._settlements import Settlement, from_exception, from_timeout, released
 from .._options import Options
 from .._runners._call import (
     ABANDONED,
@@ -28,6 +28,7 @@ from .._runtime._log import log_job
 from .._runtime._watchdog import Bell, Watchdog
 from ._polling import QueuePoller
 from ._prefetch import Prefetch
+from ._result_waits import ResultWaits, warn
 
 MAX_SUM = 1e15
 """The largest figure that `report_worker` accepts."""
@@ -86,11 +87,12 @@ class HandlerCalls:
         bell: Bell,
     ) -> None:
         self._max_abandoned = options.max_abandoned
+        self._slots = options.slots
         self._timings = options.timings
         self._pollers = pollers
         self._check_result = check_result
         self._counts = counts
-        self._watchdog = watchdog
+        self.watchdog = watchdog
         self._bell = bell
         self.lock = threading.RLock()
         """Guards this object, the pollers and the counts."""
@@ -103,6 +105,7 @@ class HandlerCalls:
         self.activity: defaultdict[str, Activity] = defaultdict(Activity)
         self.had_slots = options.processes is None
         """False until the first child process is ready."""
+        self._waits = ResultWaits()
         self.runner = start_runner(self)
         watchdog.add(self._check_deadlines)
 
@@ -213,6 +216,23 @@ class HandlerCalls:
             return call
         return None
 
+    def waiting(self, call: HandlerCall, blocks_loop: bool) -> None:
+        with self.lock:
+            problem = self._waits.add_poll(call, self._slots, blocks_loop)
+        if problem:
+            warn(problem)
+
+    def fail_running(self, error: BaseException) -> None:
+        with self.lock:
+            for call in self._running():
+                self._interrupt(call, from_exception(call.consumer, call.jobs, error))
+
+    def crashed(self, call: HandlerCall, error: BaseException) -> None:
+        if call in self._calls:
+            # Only the type's name is safe to read: anything else may run application code again.
+            reason = f"the worker failed with {type(error).__name__}"
+            self.finished(call, [Settlement(job, "retry", reason) for job in call.jobs])
+
     def returned(self, call: HandlerCall) -> None:
         if call.deadline != math.inf:
             with self.lock:
@@ -271,7 +291,7 @@ class HandlerCalls:
         deadline = time.monotonic() + seconds
         with self.lock:
             call.deadline = deadline
-        self._watchdog.wake_by(deadline)
+        self.watchdog.wake_by(deadline)
 
     def _check_deadlines(self, now: float) -> float:
         with self.lock:

@@ -10,11 +10,13 @@ import threading
 from collections.abc import Iterable
 from dataclasses import asdict
 from datetime import timedelta
+from functools import partial
 
 from ..._db._conninfo import Connection
 from ..._schema._versions import PACKAGE
 from .._database._access import DatabaseAccess
 from .._runners._call import STUCK
+from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
 from ._handler_calls import HandlerCalls
@@ -54,8 +56,8 @@ class Reporter:
     def start(self) -> None:
         """Start reporting, unless reports are turned off."""
         if self._interval is not None:
-            self._thread = threading.Thread(
-                target=self._run, args=[self._interval], name="pgq-reporter", daemon=True
+            self._thread = new_thread(
+                partial(self._run, self._interval), "pgq-reporter", self._access.watchdog.fail
             )
             self._thread.start()
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import math
 import random
-import threading
 import time
 from collections.abc import Callable
 from datetime import timedelta
+from functools import partial
 
 from ..._db._conninfo import Connection
 from .._database._access import DatabaseAccess
 from .._runtime._call_timeout import CallTimeout
+from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
 from .._runtime._watchdog import Bell
@@ -43,9 +44,8 @@ class Sweeper:
         """Start taking turns, unless sweeps are turned off."""
         if self._interval is not None:
             self.running = True
-            threading.Thread(
-                target=self._run, args=[self._interval], name="pgq-sweeper", daemon=True
-            ).start()
+            run = partial(self._run, self._interval)
+            new_thread(run, "pgq-sweeper", self._access.watchdog.fail).start()
 
     def request(self) -> None:
         """Sweep now if a sweep is due, and then call `on_swept`. Only the first request counts."""

@@ -2,7 +2,8 @@
 
 The child loads the application and sends `ready` or `failed`. For each `call` it sends `started`,
 `returned` and `finished`. During a call it may receive `lost`, and may send `transaction`, which
-the parent confirms with `recorded`. It sends `log` at any time, and ends on `exit`.
+the parent confirms with `recorded`. It sends `waiting` while the handler waits for a result.
+It sends `log` at any time, and ends on `exit`.
 """
 
 from __future__ import annotations
@@ -30,15 +31,18 @@ from ...client._internal import database_of, for_handlers
 from ...models import Unreadable
 from .._handlers import _django
 from .._handlers._consumers import Consumers
-from .._handlers._context import StartContext, adopt
+from .._handlers._context import adopt
 from .._handlers._error_text import error_text
 from .._handlers._held_job import Lost, TransactionState
 from .._handlers._invoke import call_handler
 from .._handlers._jobs import batch_of, job_factory
 from .._handlers._outcome_log import log_failures
 from .._handlers._settlements import Settlement, from_unreadable
+from .._runners._loops import run_resuming
+from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._encoded import Encoded
+from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._signals import STOP_SIGNALS, handle_signals
 from .._runtime._timings import TIMINGS
@@ -73,7 +77,7 @@ def main(descriptor: int) -> None:
         except BaseException as error:
             parent.send("failed", error_text(error))
             return
-        threading.Thread(target=parent.listen, name="pgq-parent", daemon=True).start()
+        new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
         while rows := parent.calls.get():
             handlers.call(rows)
@@ -103,6 +107,11 @@ class Parent:
             if key in self.lost:
                 self.send("transaction", key, name, value)
                 self._recorded.acquire()
+
+    def report_wait(self, key: tuple[int, int], blocks_loop: bool) -> None:
+        """Report that the handler of this job waits for a result, unless its call has ended."""
+        if key in self.lost:
+            self.send("waiting", blocks_loop)
 
     def finish(self, settlements: Sequence[object]) -> None:
         """End the current call."""
@@ -154,7 +163,7 @@ class Handlers:
         self, application: Application, label: str, parent: Parent, stack: ExitStack
     ) -> None:
         self._parent = parent
-        self._context = StartContext()
+        self._context = reporting_waits(parent.report_wait)
         self._consumers = Consumers(application.consumers)
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
         self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
@@ -189,7 +198,9 @@ class Handlers:
                 jobs.append(job)
         log_failures(settlements)
         if jobs:
-            settlements += self._context.copy().run(
+            context = self._context.copy()
+            context.run(current_call.set, jobs[0].key)
+            settlements += context.run(
                 call_handler,
                 self._consumers[jobs[0].queue],
                 batch_of(jobs),
@@ -210,7 +221,7 @@ def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments:
 
     context = copy_context()
     try:
-        return loop.run(call(), context=context)
+        return run_resuming(loop, call(), context)
     finally:
         adopt(context)
 
@@ -221,7 +232,7 @@ def _decode(client: Client | AsyncClient, value: object) -> object:
         return value
     try:
         return (database_of(client).loads or json.loads)(value.text)
-    except Exception as error:
+    except BaseException as error:
         return Unreadable(value.text, error)
 
 
@@ -231,6 +242,6 @@ def _encode_result(client: Client | AsyncClient, settlement: Settlement) -> Enco
         return None
     try:
         return Encoded(database_of(client).encode(settlement.result))
-    except Exception:
+    except BaseException:
         log_job(logging.WARNING, settlement.job, "result dropped: not JSON serializable")
         return None

@@ -25,6 +25,7 @@ from .._runners._call import (
     HandlerCall,
     RunnerEvents,
 )
+from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
@@ -69,8 +70,7 @@ class ProcessRunner:
         # Guards `call.executor`, so that `cancel` cannot kill a child during its next call.
         self._lock = threading.Lock()
         self._threads = [
-            threading.Thread(target=self._supervise, name=f"pgq-process-{n + 1}", daemon=True)
-            for n in range(options.slots)
+            new_thread(self._supervise, f"pgq-process-{n + 1}", fail) for n in range(options.slots)
         ]
 
     def start(self, events: RunnerEvents) -> Self:
@@ -184,6 +184,8 @@ class ProcessRunner:
                     case "transaction", key, name, value if key in jobs:
                         setattr(jobs[key]._transaction, name, value)
                         child.send("recorded")
+                    case "waiting", blocks_loop:
+                        self._events.waiting(call, blocks_loop)
                     case ("returned",):
                         self._events.returned(call)
                     case "finished", rows:

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 from .._handlers._consumers import AnyConsumer
 from .._handlers._held_job import HeldJob
 from .._handlers._settlements import Settlement
+from .._runtime._watchdog import Watchdog
 
 
 class CallState(Enum):
@@ -49,11 +50,22 @@ class HandlerCall:
 class RunnerEvents(Protocol):
     """The calls that a runner makes to the worker, from any thread."""
 
+    watchdog: Watchdog
+
     def slot_added(self) -> None:
         """Report that the runner's `slots` has increased."""
 
     def start_next(self) -> HandlerCall | None:
         """Return the next waiting call, if any. The runner must call its handler at once."""
+
+    def waiting(self, call: HandlerCall, blocks_loop: bool) -> None:
+        """Report that the call's handler has polled for another job's result."""
+
+    def fail_running(self, error: BaseException) -> None:
+        """Fail the jobs of all running handlers, which cannot continue."""
+
+    def crashed(self, call: HandlerCall, error: BaseException) -> None:
+        """Fail a call whose settlements could not be created or reported."""
 
     def returned(self, call: HandlerCall) -> None:
         """Stop the call's timeout, because its handler has returned or raised."""

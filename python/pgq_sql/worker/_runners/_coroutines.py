@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Self
 
-from .._handlers._context import StartContext
+from ...errors import InvalidState
 from .._handlers._invoke import call_async_handler
+from .._runtime._failures import ended_by, log_error
 from ._call import HandlerCall, RunnerEvents
+from ._waits import current_call, reporting_waits
+
+LOOP_CHECK_INTERVAL = 1.0
+MAX_LOOP_PAUSE = 5.0
+"""Seconds for which the application may stop the loop, such as between two calls that run it."""
 
 
 class AsyncRunner:
@@ -24,9 +32,11 @@ class AsyncRunner:
     _events: RunnerEvents
 
     def __init__(self, slots: int) -> None:
-        self.slots = slots
+        self.slots = self._concurrency = slots
         self._loop = asyncio.get_running_loop()
-        self._context = StartContext()
+        self._stopped_at = math.inf
+        self.loop_stopped = False
+        """True while the loop is closed, or has not run for `MAX_LOOP_PAUSE`."""
         self._wanted = 0
         # The tasks that occupy a slot.
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -36,6 +46,9 @@ class AsyncRunner:
     def start(self, events: RunnerEvents) -> Self:
         """Set the receiver of this runner's events."""
         self._events = events
+        self._context = reporting_waits(events.waiting)
+        events.watchdog.add(self._check_loop)
+        events.watchdog.wake_by(time.monotonic() + LOOP_CHECK_INTERVAL)
         return self
 
     def wake(self, count: int) -> None:
@@ -63,6 +76,28 @@ class AsyncRunner:
         self._wanted = 0
         if tasks := self._tasks | self._running:
             await asyncio.wait(tasks, timeout=timeout)
+
+    def _check_loop(self, now: float) -> float:
+        """Fail the running jobs and claim no others while the loop does not run."""
+        closed = self._loop.is_closed()
+        if self._stopped_at == math.inf and not self._loop.is_running():
+            self._stopped_at = now
+            self._call_in_loop(self._resume)
+        stopped = closed or now - self._stopped_at >= MAX_LOOP_PAUSE
+        error = InvalidState(f"the worker's event loop has {'closed' if closed else 'stopped'}")
+        if stopped != self.loop_stopped:
+            self.loop_stopped, self.slots = stopped, 0 if stopped else self._concurrency
+            if not stopped:
+                self._events.slot_added()
+            else:
+                log_error("%s, so its running jobs fail and the worker is unhealthy", error)
+                self._events.fail_running(error)
+        if closed and not self._events.watchdog.aborting:
+            self._events.watchdog.fail(error)
+        return math.inf if closed else now + LOOP_CHECK_INTERVAL
+
+    def _resume(self) -> None:
+        self._stopped_at = math.inf
 
     def _call_in_loop(self, function: Callable[..., None], *arguments: object) -> None:
         # RuntimeError means that the loop is closed, so there is nothing left to do.
@@ -92,12 +127,22 @@ class AsyncRunner:
             return
         call.executor = task
         self._running.add(task)
-        settlements = await call_async_handler(
-            call.consumer, call.jobs, lambda: self._events.returned(call), lambda: call.cancelled
-        )
-        call.executor = None
-        self._running.remove(task)
-        self._events.finished(call, settlements)
+        current_call.set(call)
+        events = self._events
+        try:
+            try:
+                settlements = await call_async_handler(
+                    call.consumer, call.jobs, lambda: events.returned(call), lambda: call.cancelled
+                )
+            finally:
+                call.executor = None
+                self._running.remove(task)
+            events.finished(call, settlements)
+        except GeneratorExit:
+            raise  # the loop was closed, and Python is deleting this task
+        except BaseException as error:
+            events.crashed(call, error)
+            events.watchdog.fail(ended_by("a handler's task", error))
 
 
 def in_thread(function: Callable[[], None], name: str) -> asyncio.Future[None]:

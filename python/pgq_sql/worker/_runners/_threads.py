@@ -9,9 +9,10 @@ import time
 from functools import partial
 
 from .._handlers import _django
-from .._handlers._context import StartContext
 from .._handlers._invoke import call_handler
+from .._runtime._failures import new_thread
 from ._call import ABANDONED, HandlerCall, RunnerEvents
+from ._waits import current_call, reporting_waits
 
 
 class ThreadRunner:
@@ -20,7 +21,7 @@ class ThreadRunner:
     def __init__(self, slots: int, events: RunnerEvents) -> None:
         self.slots = slots
         self._events = events
-        self._context = StartContext()
+        self._context = reporting_waits(events.waiting)
         # True wakes a thread, and False ends one.
         self._wakeups: queue.SimpleQueue[bool] = queue.SimpleQueue()
         self._numbers = itertools.count(1)
@@ -55,9 +56,8 @@ class ThreadRunner:
             thread.join(max(0.0, deadline - time.monotonic()))
 
     def _add_thread(self) -> None:
-        # Use daemon threads, so that a handler that never returns cannot block process exit.
         name = f"pgq-handler-{next(self._numbers)}"
-        thread = threading.Thread(target=self._run, name=name, daemon=True)
+        thread = new_thread(self._run, name, self._events.watchdog.fail)
         thread.start()
         self._threads.add(thread)
 
@@ -70,10 +70,16 @@ class ThreadRunner:
         while self._wakeups.get():
             while (call := events.start_next()) is not None:
                 call.executor = thread
-                settlements = self._context.copy().run(
-                    call_handler, call.consumer, call.jobs, partial(events.returned, call)
-                )
-                events.finished(call, settlements)
-                del settlements  # an idle thread must not keep the results alive
+                context = self._context.copy()
+                context.run(current_call.set, call)
+                try:
+                    settlements = context.run(
+                        call_handler, call.consumer, call.jobs, partial(events.returned, call)
+                    )
+                    events.finished(call, settlements)
+                except BaseException as error:
+                    events.crashed(call, error)
+                    raise
+                del settlements, context  # an idle thread must not keep the results alive
                 if call.state is ABANDONED:
                     return  # another thread has this one's slot

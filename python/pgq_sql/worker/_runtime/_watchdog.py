@@ -9,6 +9,8 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
+from ._failures import Fail, log_failure, new_thread
+
 # Python runs signal handlers only while the main thread executes. A signal does not interrupt a
 # wait if it arrives just before the thread blocks, or is delivered to another thread.
 SIGNAL_CHECK_INTERVAL = 0.25
@@ -48,14 +50,16 @@ class Watchdog:
     A callback receives the current monotonic time and returns its next deadline.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, fail: Fail = log_failure) -> None:
+        self.fail = fail
+        """Stops the worker. Pass it to `new_thread` for each of the worker's threads."""
         self._callbacks: list[Callable[[float], float]] = []
         self._wakes_at = math.inf
         # `aborting` stays set. `_abort_pending` is cleared when the thread runs the callbacks.
         self.aborting = self._abort_pending = self._closed = False
         self._lock = threading.Lock()
         self._bell = Bell()
-        self._thread = threading.Thread(target=self._run, name="pgq-watch", daemon=True)
+        self._thread = new_thread(self._run, "pgq-watch", fail)
         self._thread.start()
 
     def add(self, callback: Callable[[float], float]) -> None:
