@@ -2652,7 +2652,7 @@ begin
   perform _check_dedup(
     case when dedup_keys is not null then coalesce(u.key, '-') end, dedup_mode, dedup_for,
     dedup_max_wait, num_nonnulls(delays[u.ordinal], run_ats[u.ordinal]) > 0, u.ordinal)
-  from unnest(coalesce(dedup_keys, '{null}')) with ordinality u (key, ordinal);
+  from unnest(coalesce(dedup_keys, array[null::text])) with ordinality u (key, ordinal);
   perform _check_group(u.key, u.ordinal)
   from unnest(group_keys) with ordinality u (key, ordinal);
 end
@@ -4131,6 +4131,7 @@ comment on function _expiry_days is 'Private: returns the range of days (UTC) on
 -- Raises: nothing.
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
+--         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
 language sql
@@ -4144,7 +4145,7 @@ as $$
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
-      'retry_factor', e.retry_factor, 'retry_delay', e.retry_delay,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
     end
@@ -14083,6 +14084,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = on
 set jit = off
+set gin_fuzzy_search_limit = 0
 as $$
 begin
   if not exists (
@@ -17560,6 +17562,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set extra_float_digits = 1
 as $$
 declare
   clock constant timestamptz := _now();
@@ -17718,6 +17721,7 @@ comment on function _expiry_cursor is 'Private: returns this session''s state fo
 --         schedules fire on time.
 --         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
 --         current second, so that at least one session sweeps in each second.
+--         extra_float_digits keeps the times exact that are stored as text in session settings.
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -17727,6 +17731,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set extra_float_digits = 1
 as $$
 declare
   before constant double precision := _next_maintenance_at(queue_id);
@@ -18303,7 +18308,7 @@ declare
   deferred constant bigint := (
     select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id);
   errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::text;
+  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
   removed integer;
   swept record;

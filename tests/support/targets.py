@@ -24,6 +24,7 @@ FULL = (
     "client/test_client_versions.py",
     "client/test_driver_values.py",
     "client/test_encodings.py",
+    "client/test_session_settings.py",
     "schema/test_arguments.py",
     "schema/test_cron.py",
     "schema/test_dedup_windows.py",

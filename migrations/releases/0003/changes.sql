@@ -11,6 +11,95 @@ as $$
   cross join lateral unnest(i.capabilities) c (capability)
 $$;
 
+create or replace function _check_batch_keys(
+  dedup_keys text[],
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  delays interval[],
+  run_ats timestamptz[],
+  group_keys text[]
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  perform _check_dedup(
+    case when dedup_keys is not null then coalesce(u.key, '-') end, dedup_mode, dedup_for,
+    dedup_max_wait, num_nonnulls(delays[u.ordinal], run_ats[u.ordinal]) > 0, u.ordinal)
+  from unnest(coalesce(dedup_keys, array[null::text])) with ordinality u (key, ordinal);
+  perform _check_group(u.key, u.ordinal)
+  from unnest(group_keys) with ordinality u (key, ordinal);
+end
+$$;
+
+create or replace function _expire_jobs(n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  clock constant timestamptz := _now();
+  since timestamptz := to_timestamp(_expiry_cursor(1));
+  full_scan_at double precision := _expiry_cursor(2);
+  ids bigint[];
+  last timestamptz;
+begin
+  if whole or not coalesce(full_scan_at - date_part('epoch', clock) between 0 and 60, false) then
+    since := '-infinity';
+    full_scan_at := date_part('epoch', clock) + 60;
+  end if;
+  select array_agg(x.id), max(x.expires_at) into ids, last
+  from (
+    select j.id, j.expires_at from job j
+    where j.expires_at >= since and j.expires_at <= clock
+    order by j.expires_at
+    limit n
+    for update skip locked
+  ) x;
+  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
+    else coalesce(last, since) end;
+  perform set_config(
+    concat('pgq_sql.expired_', 'queue'::regclass::oid),
+    array[date_part('epoch', since), full_scan_at]::text, false);
+  if ids is null then
+    return 0::bigint;
+  end if;
+  perform _add_to_series(_queue_of(j.lane_id), clock, jsonb_build_object('dead', count(*)))
+  from job j
+  where j.id = any (ids)
+  group by _queue_of(j.lane_id);
+  return _dead_letter_jobs(ids, 'expired');
+end
+$$;
+
+create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
+returns setof done_job
+language sql
+stable
+as $$
+  select
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome, coalesce(e.resume_at, e.run_at),
+    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
+    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
+    e.last_error, done_at, done_at + e.keep_done,
+    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
+      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
+      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+    end
+$$;
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -128,6 +217,55 @@ as $$
 $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  before constant double precision := _next_maintenance_at(queue_id);
+  clock constant double precision := date_part('epoch', _now());
+  this_second constant double precision := floor(clock + 0.05);
+  sweep_due constant boolean := floor(before) <> this_second;
+  next_at double precision := clock + 0.05;
+  lanes_idle boolean;
+begin
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
+  if before = 0 or not found then
+    -- More than nine lanes may include some for _remove_drained_lanes.
+    select count(*) <= 9 and not bool_or(
+      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+        select from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and j.run_at <= to_timestamp(clock)
+        offset 0))
+    into lanes_idle
+    from lane l
+    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
+      next_at := 0;
+    elsif date_part('epoch', _now()) > clock + 0.025 then
+      -- A single consumer needs time to work between long sweeps.
+      next_at := date_part('epoch', _now()) + 0.05;
+    end if;
+  end if;
+  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
 
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -248,6 +386,41 @@ begin
 end
 $$;
 
+create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = on
+set jit = off
+set gin_fuzzy_search_limit = 0
+as $$
+begin
+  if not exists (
+    select
+    from pg_index i
+    cross join unnest(i.indkey::smallint[], i.indclass::oid[]) k (attnum, opclass)
+    join pg_attribute a on a.attrelid = source::regclass and a.attnum = k.attnum
+    join pg_opclass c on c.oid = k.opclass
+    join pg_am m on m.oid = c.opcmethod
+    where i.indrelid = source::regclass and i.indisvalid and i.indpred is null
+      and a.attname = 'payload' and m.amname = 'gin')
+  then
+    return null;
+  elsif source = 'job' then
+    return array(select j.id from job j where j.payload @> payload_has limit n);
+  elsif source = 'dead_job' then
+    return array(select d.id from dead_job d where d.payload @> payload_has limit n);
+  elsif source = 'done_job' then
+    return array(select d.id from done_job d where d.payload @> payload_has limit n);
+  end if;
+  return null;
+end
+$$;
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -278,6 +451,48 @@ as $$
   select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
   from classified c
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+create or replace function _sweep_batch(queue_id bigint, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  deferred constant bigint := (
+    select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id);
+  errors_swept constant text := _setting_name('errors_swept');
+  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
+  target queue;
+  removed integer;
+  swept record;
+begin
+  if _head_is_stalled(queue_id, _now()) then
+    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
+    perform _park_group_backlog(target, 100);
+  end if;
+  removed := _remove_drained_lanes(queue_id, n);
+  -- test point: maintenance sweep
+  swept := _sweep_queue(queue_id, n);
+  if current_setting(errors_swept, true) is distinct from this_minute then
+    if _sweep_errors(n) or _sweep_run_limits(n) or _sweep_external_ids(n) then
+      return true;
+    end if;
+    perform set_config(errors_swept, this_minute, false);
+  end if;
+  if deferred > n then
+    if deferred > (select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id) then
+      return true;
+    end if;
+  end if;
+  return n <= greatest(
+    removed, swept.recovered + swept.exhausted + swept.late, swept.expired, swept.purged);
+end
 $$;
 
 create or replace function _sync_access_grants()

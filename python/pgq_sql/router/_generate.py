@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from importlib.resources import files
+from itertools import count
 
 from psycopg import sql
 
@@ -16,7 +17,7 @@ from ._catalog import Catalog, Columns, Function, set_path
 from ._routes import FUNCTIONS, VIEWS, Body, Local, Merge, One, Rejected
 
 # Values travel as text, so both sides must write them in a format that every setting can read.
-_PORTABLE_FORMATS = {
+PORTABLE_FORMATS = {
     "timestamp with time zone": ("datestyle", "iso"),
     "interval": ("intervalstyle", "iso_8601"),
     "double precision": ("extra_float_digits", "3"),
@@ -54,8 +55,8 @@ def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
         row_type = function.result.removeprefix("SETOF ")
         columns = function.outputs or (catalog.views | catalog.types).get(row_type, [])
         if not isinstance(FUNCTIONS[function.name], Rejected):
-            # PL/Proxy adds a cast to each parameter.
-            call = f"{quoted}.{function.name}({_parameters(function, 2).removeprefix(', ')})"
+            received = ", ".join(map(_received, function.input_types, count(2)))
+            call = f"{quoted}.{function.name}({received})"
             yield _remote(function, columns, call)
         yield (
             f"create or replace function {function.name}({function.arguments})\n"
@@ -85,19 +86,29 @@ def _remote(function: Function, columns: Columns, source: str) -> str:
     if formats := _formats([kind for _, kind in columns]):
         calls = ", ".join(f"set_config('{name}', '{value}', true)" for name, value in formats)
         query += f" where concat({calls}) is not null"
+    sent_types = ["text" if kind.endswith("[]") else kind for kind in function.input_types]
     return _source("remote").format(
         name=function.name,
         types="".join(f", {kind}" for kind in function.input_types),
+        sent_types="".join(f", {kind}" for kind in sent_types),
         columns=_declare(columns),
         settings="".join(f"\nset {key} = {value}" for key, value in _formats(function.input_types)),
         proxy=sql.quote(f"connect _conninfo($1); {query};"),
-        arguments=_parameters(function, 3),
+        arguments="".join(f", ${number}::{kind}" for number, kind in enumerate(sent_types, 3)),
         read_only=str(function.read_only).lower(),
     )
 
 
+def _received(kind: str, number: int) -> str:
+    """Return an argument of the shard's call. PL/Proxy adds a cast to each parameter."""
+    if not kind.endswith("[]"):
+        return f"${number}"
+    # An array arrives as text, so that the shard's own array_nulls does not apply to it.
+    return f"case when set_config('array_nulls', 'on', true) = 'on' then ${number}::{kind} end"
+
+
 def _body(function: Function, columns: Columns, catalog: Catalog) -> str:
-    name, arguments = function.name, _parameters(function, 1)
+    name, arguments = function.name, _parameters(function)
     match FUNCTIONS[name]:
         case Body(file, queue):
             return _source(f"bodies/{file}").format(name=name, arguments=arguments, queue=queue)
@@ -120,7 +131,7 @@ def _body(function: Function, columns: Columns, catalog: Catalog) -> str:
 
 def _merge(function: Function, columns: Columns, route: Merge) -> str:
     selected = route.columns.replace("r.*", _qualified(columns))
-    call = f"_on_{function.name}(s.number, s.optional{_parameters(function, 1)})"
+    call = f"_on_{function.name}(s.number, s.optional{_parameters(function)})"
     source = f"_targets({route.queue}) s, {call} with ordinality r"
     return f"select {selected}\n  from {source} {route.clauses}".rstrip()  # noqa: S608
 
@@ -136,11 +147,11 @@ def _return(function: Function, columns: Columns, query: str) -> str:
 
 
 def _formats(types: list[str]) -> list[tuple[str, str]]:
-    return [each for kind, each in _PORTABLE_FORMATS.items() if {kind, f"{kind}[]"} & set(types)]
+    return [each for kind, each in PORTABLE_FORMATS.items() if {kind, f"{kind}[]"} & set(types)]
 
 
-def _parameters(function: Function, first: int) -> str:
-    return "".join(f", ${first + index}" for index in range(len(function.input_types)))
+def _parameters(function: Function) -> str:
+    return "".join(f", ${index + 1}" for index in range(len(function.input_types)))
 
 
 def _qualified(columns: Columns) -> str:

@@ -22,6 +22,7 @@ from ..client import Client
 from ..errors import InvalidArgument, InvalidState
 from ._admin import _connect_shard, _router
 from ._catalog import set_path
+from ._generate import PORTABLE_FORMATS
 
 _SPLIT_DEAD_LETTERS = """
     select format('queue "%%s" has used the dead-letter queue "%%s"', q.name, d.name)
@@ -106,7 +107,8 @@ class _Shard:
         with _connect_shard(self.dsn, "See `pgq router shards`.") as conn:
             conn.execute("set transaction isolation level read committed")
             conn.execute(set_path(self.client.schema).encode())
-            conn.execute("set local intervalstyle = iso_8601; set local datestyle = iso")
+            for name, value in PORTABLE_FORMATS.values():
+                conn.execute("select set_config(%s, %s, true)", [name, value])
             _limit_lock_waits(conn, self.timeout)
             yield conn
 

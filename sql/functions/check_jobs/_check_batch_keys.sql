@@ -22,7 +22,7 @@ begin
   perform _check_dedup(
     case when dedup_keys is not null then coalesce(u.key, '-') end, dedup_mode, dedup_for,
     dedup_max_wait, num_nonnulls(delays[u.ordinal], run_ats[u.ordinal]) > 0, u.ordinal)
-  from unnest(coalesce(dedup_keys, '{null}')) with ordinality u (key, ordinal);
+  from unnest(coalesce(dedup_keys, array[null::text])) with ordinality u (key, ordinal);
   perform _check_group(u.key, u.ordinal)
   from unnest(group_keys) with ordinality u (key, ordinal);
 end

@@ -4,6 +4,7 @@
 -- Raises: nothing.
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
+--         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
 language sql
@@ -17,7 +18,7 @@ as $$
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
-      'retry_factor', e.retry_factor, 'retry_delay', e.retry_delay,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
     end

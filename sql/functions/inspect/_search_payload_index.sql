@@ -13,6 +13,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = on
 set jit = off
+set gin_fuzzy_search_limit = 0
 as $$
 begin
   if not exists (

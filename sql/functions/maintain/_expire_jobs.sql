@@ -14,6 +14,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set extra_float_digits = 1
 as $$
 declare
   clock constant timestamptz := _now();

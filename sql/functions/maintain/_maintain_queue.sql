@@ -8,6 +8,7 @@
 --         schedules fire on time.
 --         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
 --         current second, so that at least one session sweeps in each second.
+--         extra_float_digits keeps the times exact that are stored as text in session settings.
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -17,6 +18,7 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
+set extra_float_digits = 1
 as $$
 declare
   before constant double precision := _next_maintenance_at(queue_id);

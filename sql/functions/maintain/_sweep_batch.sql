@@ -21,7 +21,7 @@ declare
   deferred constant bigint := (
     select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id);
   errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::text;
+  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
   removed integer;
   swept record;

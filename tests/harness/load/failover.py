@@ -88,6 +88,14 @@ class Cluster(ExitStack):
         self._standby.promote()
         self.primary = self._standby
 
+    def switch_over(self):
+        """Promotes the standby, and leaves the old primary running with read-only sessions."""
+        self.primary.set("alter system set default_transaction_read_only = on")
+        self.wait_for_row("select 1 where current_setting('transaction_read_only') = 'on'")
+        self.wait_for_replication()
+        self._standby.promote()
+        self.primary = self._standby
+
     def _kill_stalled_sender(self):
         if self._stalled_sender is not None:
             os.kill(self._stalled_sender, signal.SIGKILL)

@@ -178,7 +178,12 @@ def test_calls_match_one_server(cluster, conn, connect):
     for queue, shard in {"b": 1, "c": 2, "c.dead": 2}.items():
         router.place(cluster.dsn, queue, shard)
     shard = connect(cluster.shards[1])
-    for setting in ("datestyle = sql, dmy", "extra_float_digits = -5", "timezone = 'Asia/Kolkata'"):
+    for setting in (
+        "datestyle = sql, dmy",
+        "extra_float_digits = -5",
+        "timezone = 'Asia/Kolkata'",
+        "array_nulls = off",
+    ):
         shard.execute(f"alter database {shard.info.dbname} set {setting}")
     routed, routed_ids, single_ids = connect(cluster.dsn), [], []
     for call in CALLS:

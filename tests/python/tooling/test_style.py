@@ -52,6 +52,9 @@ def layout_problems(text: str) -> Iterator[str]:
         if kind == "string" and word.startswith("'") and "\\" in word:
             # Its meaning would depend on standard_conforming_strings.
             yield f"a backslash in a plain string: {word}"
+        if kind == "string" and re.match(r"(?i)'\{([^:]*,)?\s*null\s*[,}]", word):
+            # Its meaning would depend on array_nulls.
+            yield f"null in an array literal: {word}"
         if kind != "word":
             continue
         if word != word.lower():

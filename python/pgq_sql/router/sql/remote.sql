@@ -1,14 +1,14 @@
-create or replace function _proxy_{name}(integer{types})
+create or replace function _proxy_{name}(integer{sent_types})
 returns table ({columns})
 language plproxy
 set search_path from current
-set client_min_messages = warning{settings}
+set client_min_messages = warning
 as {proxy};
 
 create or replace function _on_{name}(integer, boolean{types})
 returns table ({columns})
 language plpgsql
-set search_path from current
+set search_path from current{settings}
 as $$
 declare
   error_detail text;
