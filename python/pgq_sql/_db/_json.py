@@ -1,7 +1,7 @@
 """Strict JSON encoding: a value either round-trips unchanged or is rejected before it is sent.
 
 `json.dumps` silently converts `{1: 2}` to `{"1": 2}` and tuples to lists, and writes NaN, which is
-not valid JSON. jsonb cannot store NUL or a lone surrogate.
+not valid JSON. jsonb cannot store NUL or a lone surrogate, and it returns 1e+23 as an integer.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ import math
 import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
+from decimal import Decimal
 
 from ..errors import InvalidJson
 from ..models import Unreadable
@@ -21,11 +23,25 @@ _decode = json.JSONDecoder().raw_decode
 # An escaped backslash, or consecutive escapes of non-ASCII characters.
 _ESCAPES = re.compile(r"\\\\|((?:\\u(?!00[0-7])[0-9a-fA-F]{4})+)")
 
+# Python and other encoders write a float of 1e16 or more with an exponent.
+_EXPONENT = r"e\+?(?:1[6-9]|[2-9]\d|[1-3]\d\d)(?![^,\]}\s])"
+_has_exponent = re.compile(_EXPONENT).search
+_STRING_OR_LARGE_FLOAT = re.compile(
+    rf'"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])(\d(?:\.\d+)?{_EXPONENT})'
+)
+
 NULL = object()
 """Encodes as JSON null in an argument for which None means SQL NULL."""
 
 Dumps = Callable[[object], str | bytes]
 Loads = Callable[[str], object]
+
+
+@dataclass(frozen=True, slots=True)
+class Unstorable:
+    """Takes the place of a value that must not be stored. Encoding it raises InvalidJson."""
+
+    reason: str
 
 
 def loads(text: str) -> object:
@@ -47,7 +63,7 @@ def dumps(value: object) -> str:
         problem = _problem(value)
         if problem is not None:
             raise InvalidJson(problem)
-    return text
+    return _keep_floats(text) if "e+" in text else text
 
 
 def dumps_each(encode: Callable[[object], str], values: Sequence[object]) -> list[str]:
@@ -61,7 +77,7 @@ def dumps_each(encode: Callable[[object], str], values: Sequence[object]) -> lis
             texts = text[1:-1].split(',"\\u0000",', len(values) - 1)
             text = f"[{','.join(texts)}]"
             if values and _is_storable(text) and loads(text) == list(values):
-                return texts
+                return list(map(_keep_floats, texts)) if "e+" in text else texts
     # If a value is invalid, this raises the error for it.
     return list(map(encode, values))
 
@@ -70,18 +86,63 @@ def checked(dumps: Dumps) -> Callable[[object], str]:
     """Wrap a custom encoder: accept bytes as its output, and reject lone surrogates."""
 
     def encode(value: object) -> str:
-        if isinstance(value, Unreadable):
+        if isinstance(value, Unreadable | Unstorable):
             # An encoder with a fallback, such as default=str, would store the placeholder's repr.
-            raise InvalidJson("$: Unreadable is not JSON")
+            raise InvalidJson(str(_problem(value)))
         text = "null" if value is NULL else dumps(value)
         if isinstance(text, bytes):
             text = text.decode()
         elif not _is_encodable(text):
             raise InvalidJson("dumps returned a lone surrogate")
+        text = _keep_floats(text)
         # A SQL_ASCII database rejects these escapes but accepts the characters themselves.
         return _ESCAPES.sub(_unescape, text) if "\\u" in text else text
 
     return encode
+
+
+def as_stored(value: object) -> object:
+    """Return a JSON value as the server returns it, or raise InvalidJson if it cannot be stored."""
+    try:
+        return _as_stored(value)
+    except ValueError as error:
+        raise InvalidJson(_problem(value) or str(error)) from None
+
+
+def round_trip(custom_dumps: Dumps | None, custom_loads: Loads | None, value: object) -> object:
+    """Return what a client with these functions reads after it has stored the value."""
+    text = (checked(custom_dumps) if custom_dumps else dumps)(value)
+    return (custom_loads or loads)(_keep_floats(json.dumps(as_stored(json.loads(text)))))
+
+
+def _as_stored(value: object) -> object:
+    if isinstance(value, str):
+        if "\0" in value or not _is_encodable(value):
+            raise ValueError
+    elif isinstance(value, float):
+        if not math.isfinite(value):
+            raise ValueError
+        return value + 0.0  # jsonb has no negative zero
+    elif isinstance(value, dict):
+        if "\0" in "".join(value):
+            raise ValueError
+        keys = sorted(value, key=lambda key: (len(key.encode()), key))
+        return {key: _as_stored(value[key]) for key in keys}
+    elif isinstance(value, list):
+        return list(map(_as_stored, value))
+    return value
+
+
+def _keep_floats(text: str) -> str:
+    """Write large floats with a decimal place, which jsonb keeps, instead of an exponent."""
+    return _STRING_OR_LARGE_FLOAT.sub(_with_decimal_place, text) if _has_exponent(text) else text
+
+
+def _with_decimal_place(match: re.Match[str]) -> str:
+    if not match[1]:
+        return match[0]
+    digits = f"{Decimal(match[1]):f}"
+    return digits if "." in digits else f"{digits}.0"
 
 
 def _unescape(match: re.Match[str]) -> str:
@@ -122,6 +183,8 @@ def _value_problem(value: object, path: str) -> str | None:
         return _first(_value_problem(item, f"{path}[{index}]") for index, item in enumerate(value))
     if isinstance(value, dict):
         return _first(_item_problem(key, item, path) for key, item in value.items())
+    if isinstance(value, Unstorable):
+        return value.reason
     return f"{path}: {type(value).__name__} is not JSON"
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import sys
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
+from .._db._json import round_trip
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, for_handlers, with_database
 from ..errors import InvalidState
@@ -23,6 +24,10 @@ class Clients:
             raise TypeError("two clients must be a Client and an AsyncClient, in that order")
         self._given = [client, other] if other else [client]
         self.has_async = isinstance(self._given[-1], AsyncClient)
+        databases = [database_of(one) for one in self._given]
+        self.custom_round_trips = [
+            partial(round_trip, one.dumps, one.loads) for one in databases if one.dumps or one.loads
+        ]
         self._on_shards: dict[tuple[str, str], Clients] = {}
 
     def at_server_of(self, worker: Client | AsyncClient) -> Clients:

@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, TypeAlias
 
-from .._db._json import NULL
+from .._db._json import NULL, Unstorable
 from .._task_names import task_name
 from ..errors import InvalidArgument, InvalidState
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
@@ -121,9 +121,11 @@ def _calling(
 
 
 def _encode(task: AnyTask, result: object) -> object:
-    field = task._codec().result
     try:
-        return result if field is None else field.encode(result)
+        encoded = task._codec().encode_result(result, task._registry._clients)
     except InvalidArgument as error:
         # A retry would repeat work that has been done.
         raise DeadLetter(str(error)) from None
+    if isinstance(encoded, Unstorable):
+        log_job(logging.WARNING, _require_running()[0], "%s", encoded.reason)
+    return encoded

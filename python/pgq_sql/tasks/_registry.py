@@ -75,7 +75,8 @@ class Tasks(TaskRegistry):
             raise TypeError(f"name must be str, not {type(name).__name__}; write @tasks.task()")
 
         def register(function: Callable[..., Any]) -> Any:
-            key = name or function.__name__
+            if not (key := name or getattr(function, "__name__", "")):
+                raise TypeError(f"a {type(function).__name__} has no name; pass name=")
             if key in self._tasks:
                 raise InvalidArgument(f"task {key} is already registered", hint="Pass name=.")
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import copy
-import inspect
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
-from typing import Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
+from . import _definition
 from ._clients import Clients
 from ._codec import Codec
 from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
@@ -74,8 +74,8 @@ class TaskJob(Generic[T]):
         if not (found and found.kept):
             raise ResultNotKept(
                 f"job {self.job_id} is done, but stored no result",
-                hint="The task acked the job in a transaction, or its result was too large or not"
-                " JSON. Annotate a task that has no result with -> None.",
+                hint="The task acked the job in a transaction, or its result was too large or"
+                " would change in JSON. Annotate a task that has no result with -> None.",
             )
 
     def _decode(self, value: object) -> T:
@@ -98,11 +98,7 @@ class Task(Generic[P, R, T]):
         defaults: Mapping[str, Any],
     ) -> None:
         function = consumer.handler
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError(f"task {name} must not be a generator")
-        for one in inspect.signature(function).parameters.values():
-            if one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY):
-                raise TypeError(f"task {name}: parameter {one.name} is {one.kind.description}")
+        _definition.check(name, function)
         update_wrapper(self, function, updated=())
         self.name = name
         self._registry = registry
@@ -115,12 +111,20 @@ class Task(Generic[P, R, T]):
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         return self._consumer.handler(*args, **kwargs)
 
+    if not TYPE_CHECKING:
+
+        def __get__(self, instance, owner=None):
+            # The first argument of a call would take the place of the instance.
+            if _definition.may_expect(self._consumer.handler, instance):
+                raise _definition.method_error(self.name)
+            return self
+
     def __repr__(self) -> str:
         return f"<Task {self.name}>"
 
     def __reduce__(self) -> str:
         # A worker's child process imports the task by name, as it does a function.
-        return self._consumer.handler.__qualname__
+        return getattr(self._consumer.handler, "__qualname__", self.name)
 
     def __copy__(self) -> Self:
         clone = object.__new__(type(self))
@@ -143,17 +147,17 @@ class Task(Generic[P, R, T]):
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
         """Check and convert arguments for `enqueue_many` or `Tasks.schedule`."""
-        return Call(self, self._codec().encode(args, kwargs))
+        return Call(self, self._codec().encode(args, kwargs, self._registry._clients))
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
-        payload = self._codec().encode(args, kwargs)
+        payload = self._codec().encode(args, kwargs, self._registry._clients)
         row = self._registry._clients.sync.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
-        payload = self._codec().encode(args, kwargs)
+        payload = self._codec().encode(args, kwargs, self._registry._clients)
         row = await self._registry._clients.async_.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 

@@ -10,7 +10,8 @@ import pytest
 from bench.harness.baseline import COMMITS, extract_old_package
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support import catalog
+from pgq_sql.tasks import Tasks
+from support import catalog, task_values
 from support.cluster import new_shard
 from support.install_methods import NEWEST, run
 from support.upgrade import OLDER
@@ -37,6 +38,23 @@ with pgq_sql.Client(os.environ["PGQ_DSN"]) as client:
     client.enqueue("q", "first")
     counts = pgq_sql.Worker(client, {"q": handle}).run(until_idle=True)
     assert counts.acked == 2, counts
+"""
+
+
+# Runs the jobs of the current package, and prints their arguments.
+TASK_WORKER = """
+import json, os, sys
+import pgq_sql, pgq_sql.tasks
+assert pgq_sql.__file__.startswith(os.getcwd())
+sys.path.append(sys.argv[1])
+from task_values import EXACT, describe, echo
+
+with pgq_sql.Client() as client:
+    tasks, received = pgq_sql.tasks.Tasks(client), []
+    for index, (annotation, _) in enumerate(EXACT):
+        echo(tasks, annotation, f"echo{index}", received)
+    tasks.worker(concurrency=1).run(until_idle=True)
+print(json.dumps(describe(received, set_fields=False)))
 """
 
 
@@ -95,3 +113,19 @@ def test_router_forwards_to_upgraded_shards(
             assert client.enqueue("after", {}).job_id >> 46 == 1
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
             assert client.schema_version() == NEWEST
+
+
+@pytest.mark.parametrize("release", OLDER[1:], scope="module")  # package 0.1 has no tasks
+def test_worker_runs_the_tasks_of_the_current_package(package, database, client):
+    tasks = Tasks(client)
+    # Package 0.2 rejects a Decimal that equals a float of the same argument, also in its own jobs.
+    cases = [
+        (index, annotation, value)
+        for index, (annotation, value) in enumerate(task_values.EXACT)
+        if annotation is not task_values.Measurement
+    ]
+    for index, annotation, value in cases:
+        task_values.echo(tasks, annotation, f"echo{index}").enqueue(value)
+    folder = os.path.dirname(task_values.__file__)
+    out = run(sys.executable, "-c", TASK_WORKER, folder, dsn=database, cwd=package).out
+    assert json.loads(out) == task_values.describe([case[2] for case in cases], set_fields=False)

@@ -1,0 +1,92 @@
+"""Reads the parameters and annotations of a task's function."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Callable
+from functools import partial
+from typing import Any, get_type_hints
+
+_RECEIVERS = ("self", "cls")
+
+
+def signature(function: Callable[..., object]) -> inspect.Signature:
+    """Return the signature, also if an annotation names something that is not defined yet."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def annotations_of(name: str, function: Callable[..., object]) -> dict[str, Any]:
+    """Return the evaluated annotations."""
+    try:
+        return get_type_hints(_underlying(function), include_extras=True)
+    except NameError as error:
+        raise TypeError(
+            f"task {name}: cannot resolve an annotation: {error}."
+            " Define or import it at module level, not under TYPE_CHECKING"
+        ) from error
+
+
+def check(name: str, function: Callable[..., object]) -> None:
+    """Raise TypeError unless a worker can call the function with keyword arguments."""
+    if isinstance(function, classmethod):
+        raise method_error(name)
+    code = _underlying(function)
+    if inspect.isgeneratorfunction(code) or inspect.isasyncgenfunction(code):
+        raise TypeError(f"task {name} must not be a generator")
+    for one in signature(function).parameters.values():
+        if one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY):
+            raise TypeError(f"task {name}: parameter {one.name} is {one.kind.description}")
+    # An annotated `self` is an ordinary argument, such as a model.
+    first = _first_parameter_in_class(function)
+    if first and first.name in _RECEIVERS and first.annotation is first.empty:
+        raise method_error(name)
+
+
+def may_expect(function: Callable[..., object], instance: object) -> bool:
+    """Return whether the instance's class defines the function, perhaps as a method."""
+    if all(one.__qualname__ != _scope(function) for one in type(instance).__mro__):
+        return False
+    first = _first_parameter_in_class(function)
+    return first is not None and (first.name in _RECEIVERS or first.annotation is first.empty)
+
+
+def method_error(name: str) -> TypeError:
+    """Return the error for a method that is used as a task."""
+    return TypeError(
+        f"task {name} is a method, but a job cannot store its instance or class."
+        " Use a function or a static method, or register a bound method:"
+        " tasks.task()(instance.method)"
+    )
+
+
+def _first_parameter_in_class(function: Callable[..., object]) -> inspect.Parameter | None:
+    """Return the first positional parameter of an unbound function that a class body defines."""
+    if inspect.ismethod(function) or isinstance(function, staticmethod | type):
+        return None
+    scope = _scope(function)
+    if not scope or scope.endswith(">"):
+        return None
+    first = next(iter(signature(function).parameters.values()), None)
+    return first if first and first.kind is first.POSITIONAL_OR_KEYWORD else None
+
+
+def _scope(function: object) -> str:
+    name: str = getattr(function, "__qualname__", "")
+    return name.rpartition(".")[0]
+
+
+def _underlying(function: Any) -> Any:
+    """Return the function whose annotations describe a partial, a wrapper or a callable object."""
+    if inspect.isfunction(function) or inspect.ismethod(function) or inspect.isclass(function):
+        return function
+    if isinstance(function, partial):
+        return _underlying(function.func)
+    if hasattr(function, "__wrapped__"):
+        return _underlying(function.__wrapped__)
+    call = inspect.getattr_static(type(function), "__call__", None)
+    return call if inspect.isfunction(call) else function

@@ -1,0 +1,292 @@
+"""An argument or a result arrives as it was sent, or is rejected before it is stored."""
+
+import json
+import threading
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Sequence
+from datetime import UTC, date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from functools import partial
+from typing import Annotated, Any
+from uuid import UUID
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+from pydantic import AfterValidator, BaseModel, Field, PrivateAttr, SecretStr
+
+from pgq_sql import Client, InvalidArgument, ResultNotKept
+from pgq_sql.tasks import Tasks
+from pgq_sql.testing import drain, enqueued
+from support.task_values import (
+    EXACT,
+    Cat,
+    Change,
+    Colour,
+    Dog,
+    Event,
+    Measurement,
+    OpenPatch,
+    Patch,
+    Pet,
+    Point,
+    Price,
+    Refund,
+    StrictPatch,
+    describe,
+    echo,
+)
+
+pytestmark = pytest.mark.quick
+
+
+@pytest.fixture
+def client(client):
+    client.alter_queue("q", keep_done=timedelta(hours=1))
+    return client
+
+
+def send(client, cases):
+    """Run a job for each annotation and value. Return the arguments and the results."""
+    tasks, received = Tasks(client), []
+    jobs = [
+        echo(tasks, annotation, f"echo{index}", received).enqueue(value)
+        for index, (annotation, value) in enumerate(cases)
+    ]
+    assert drain(client, tasks, reraise=True).acked == len(jobs)
+    return received, [job.result(0) for job in jobs]
+
+
+def test_values_arrive_exactly(client):
+    for values in send(client, EXACT):
+        assert list(map(describe, values)) == [describe(value) for _, value in EXACT]
+
+
+class Guarded(BaseModel):
+    _lock: Any = PrivateAttr(default_factory=threading.Lock)
+
+
+class Careless(BaseModel):
+    name: str = None
+
+
+class StrictEvent(Event, extra="forbid"):
+    pass
+
+
+def test_values_arrive_as_the_annotation_reads_them(client):
+    event = StrictEvent()
+    cases = [
+        (float, 1, 1.0),
+        (float, -0.0, 0.0),
+        (str, Colour.RED, "red"),
+        (Any, {"colour": Colour.RED}, {"colour": "red"}),
+        (Any, defaultdict(list, b=[], a=[]), {"a": [], "b": []}),
+        (dict[str, int], OrderedDict(b=1, a=2), {"a": 2, "b": 1}),
+        (Sequence[int], (1, 2), [1, 2]),
+        (Annotated[str, AfterValidator(str.strip)], " a ", "a"),
+        (Careless, Careless(), Careless()),
+        # Such a model has no place for the list of unset fields.
+        (StrictEvent, event, StrictEvent(**dict(event))),
+    ]
+    for values in send(client, [case[:2] for case in cases]):
+        assert list(map(describe, values)) == [describe(case[2]) for case in cases]
+    assert echo(Tasks(client), Guarded).prepare(Guarded()).payload == {"value": {}}
+
+
+def test_the_wire_format_of_unset_fields():
+    call = echo(Tasks(Client()), Patch).prepare(Patch(name="Anne"))
+    stored = {"name": "Anne", "active": True, "tags": [], "pgq_unset": ["active", "tags"]}
+    assert call.payload == {"value": stored}
+
+
+class Renamed(BaseModel):
+    password: str = Field("", serialization_alias="secret")
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "reason"),
+    [
+        (Refund, Refund(dry_run=True), ".dry_run: an excluded field"),
+        (list[Refund], [Refund().approved()], ".0._approved: a private attribute"),
+        (Change, Change(Patch()).attempted(), ".attempts"),
+        (Patch, StrictPatch(name="hunter2"), ": StrictPatch would arrive as Patch"),
+        (Renamed, Renamed(password="hunter2"), ".password: conversion"),
+        (Price, Price(cents=1), ".cents: conversion"),
+        (OrderedDict[str, str], OrderedDict(b="hunter2", a=""), ": jsonb does not keep the order"),
+        (Any, {"pair": ("hunter2", 1)}, ".pair: tuple would arrive as list"),
+        (Any, {1: "hunter2"}, ": conversion to JSON and back changes a key"),
+        (Any, Decimal(1), ": Decimal would arrive as str"),
+        (str | Colour, Colour.RED, ": Colour would arrive as str"),
+        (Decimal | str, "1", ": str would arrive as Decimal"),
+        (deque[int], deque([1], maxlen=2), ""),
+        (list[SecretStr], [SecretStr("hunter2")], ".0: conversion"),
+        (str, "hunter2\0", ": NUL cannot be stored"),
+        (dict[str, int], {"hunter2\0": 1}, ": a key: NUL cannot be stored"),
+        (str, "hunter2\ud800", ""),
+        (float, float("inf"), ""),
+        (list[float], [2**53 + 1], ": a float cannot hold all digits"),
+        pytest.param(int, 10**5000, "", id="too many digits"),
+    ],
+)
+def test_a_value_that_would_change_is_rejected(annotation, value, reason):
+    with pytest.raises(InvalidArgument) as caught:
+        echo(Tasks(Client()), annotation).prepare(value)
+    assert str(caught.value).startswith(f"task echo: argument value{reason}")
+    assert "hunter2" not in str(caught.value)
+
+
+def test_a_result_that_would_change_is_not_stored(client, caplog):
+    tasks = Tasks(client)
+
+    @tasks.task(queue="q")
+    def refund() -> Refund:
+        return Refund(dry_run=True)
+
+    job = refund.enqueue()
+    assert tasks.worker().run(until_idle=True).acked == 1
+    assert "result.dry_run: an excluded field" in caplog.text
+    with pytest.raises(ResultNotKept):
+        job.result(0)
+
+
+def test_a_schedule_stores_the_exact_arguments(client, conn):
+    tasks, received, value = Tasks(client), [], (Event(), 6.02e23)
+    task = echo(tasks, tuple[Event, Any], received=received)
+    tasks.schedule(task.prepare(value), cron="0 0 29 2 *")
+    tasks.worker().run(until_idle=True)
+    conn.execute("select pgq_sql.enqueue('q', payload, headers => headers) from pgq_sql.schedules")
+    drain(client, tasks)
+    assert describe(received[-1]) == describe(value)
+
+
+def terse_dumps(value):
+    return json.dumps(value).replace("e+", "e").encode()
+
+
+@pytest.mark.parametrize(
+    ("codec", "exact", "changed"),
+    [
+        ({"loads": partial(json.loads, parse_float=Decimal)}, (float, 0.1), (Any, 0.1)),
+        ({"loads": partial(json.loads, parse_int=float)}, (Any, 6.02e23), (int, 10**30 + 1)),
+        ({"dumps": terse_dumps}, (Any, 6.02e23), (str, "e+")),
+    ],
+)
+def test_a_custom_codec_is_part_of_the_check(client, database, codec, exact, changed):
+    with Client(database, **codec) as custom:
+        assert describe(send(custom, [exact])) == describe(([exact[1]], [exact[1]]))
+        with pytest.raises(InvalidArgument, match="argument value: the client's dumps or loads"):
+            send(custom, [changed])
+
+
+def test_large_floats_stay_floats_in_plain_jobs(client):
+    payloads = [1e16, [-1.7976931348623157e308, 1.5e-20], {"1e+23": '\\"1e+23,', "n": 6.02e23}]
+    client.enqueue("q", payloads)
+    client.enqueue_many("q", payloads)
+    stored = [job.payload for job in enqueued(client)]
+    assert describe(stored) == describe([payloads, *payloads])
+
+
+# Each strategy draws a pair: an annotation, and a strategy for values that match it.
+
+ZONES = st.sampled_from([None, UTC, timezone(timedelta(hours=-5, minutes=-30))])
+TEXT = st.text(st.characters(exclude_characters="\0", codec="utf-8"), max_size=4)
+FLOATS = st.floats(allow_nan=False, allow_infinity=False)
+DECIMALS = st.decimals(allow_nan=False, allow_infinity=False)
+JSON = st.recursive(
+    st.none() | st.booleans() | st.integers() | FLOATS | TEXT,
+    lambda inner: st.lists(inner, max_size=2) | st.dictionaries(TEXT, inner, max_size=2),
+    max_leaves=4,
+)
+
+
+def models(kind, **optional):
+    return st.fixed_dictionaries({}, optional=optional).map(lambda values: kind(**values))
+
+
+def patches(kind):
+    return models(kind, name=st.none() | TEXT, eMail=st.none() | TEXT, active=st.booleans())
+
+
+KEYS = [(str, TEXT), (int, st.integers()), (UUID, st.uuids()), (date, st.dates())]
+STORABLE = [
+    *KEYS,
+    (Any, JSON),
+    (bool, st.booleans()),
+    (float, FLOATS),
+    (bytes, st.binary(max_size=4)),
+    (Decimal, DECIMALS),
+    (datetime, st.datetimes(timezones=ZONES)),
+    (time, st.times(timezones=ZONES)),
+    (timedelta, st.timedeltas(timedelta(days=-9999), timedelta(days=9999))),
+    (Colour, st.just(Colour.RED)),
+    *((kind, patches(kind)) for kind in (Patch, StrictPatch, OpenPatch)),
+    (Event, models(Event, id=st.uuids(), patch=patches(Patch))),
+    (Pet, st.sampled_from([Cat(), Dog(), Dog(kind="dog")])),
+    (set[Point], st.sets(models(Point, x=st.integers(), y=st.none()), max_size=3)),
+    (Measurement, st.builds(Measurement, estimate=FLOATS, exact=DECIMALS)),
+    (Change, st.builds(Change, patches(Patch))),
+]
+DOUBTFUL = [
+    (str, st.text(st.characters() | st.sampled_from("\0\ud800"), max_size=2)),
+    (float, st.floats()),
+    (Decimal, st.decimals()),
+    (timedelta, st.timedeltas()),
+    (Any, st.tuples(JSON) | st.sets(st.integers()) | st.binary() | st.dates() | patches(Patch)),
+    (Patch, patches(StrictPatch)),
+    (Refund, st.sampled_from([Refund(), Refund(dry_run=True), Refund().approved()])),
+    (Price, st.builds(Price, cents=st.integers(0, 1))),
+    (OrderedDict[str, int], st.dictionaries(TEXT, st.integers(), max_size=3).map(OrderedDict)),
+]
+
+
+def containers(inner):
+    def mapping(key, one):
+        return dict[key[0], one[0]], st.dictionaries(key[1], one[1], max_size=3)
+
+    return st.one_of(
+        inner.map(lambda one: (list[one[0]], st.lists(one[1], max_size=3))),
+        inner.map(lambda one: (one[0] | None, st.none() | one[1])),
+        st.builds(lambda a, b: (tuple[a[0], b[0]], st.tuples(a[1], b[1])), inner, inner),
+        st.builds(mapping, st.sampled_from(KEYS), inner),
+    )
+
+
+def cases(kinds):
+    nested = st.recursive(kinds, containers, max_leaves=3)
+    return nested.flatmap(lambda one: st.tuples(st.just(one[0]), one[1]))
+
+
+UNIONS = st.builds(
+    lambda a, b: (a[0] | b[0], a[1] | b[1]),
+    *[st.sampled_from([one for one in STORABLE if one[0] not in (Any, Colour)])] * 2,
+)
+
+
+def is_accepted(annotation, value):
+    try:
+        echo(Tasks(Client()), annotation).prepare(value)
+    except InvalidArgument:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("examples", [40, pytest.param(3000, marks=pytest.mark.slow)])
+def test_whatever_enqueue_accepts_arrives_unchanged(client, examples):
+    @settings(
+        max_examples=examples,
+        derandomize=True,
+        database=None,
+        deadline=None,
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(
+        st.lists(cases(st.sampled_from(STORABLE)), min_size=2, max_size=2),
+        st.lists(cases(st.sampled_from(DOUBTFUL) | UNIONS), min_size=2, max_size=2),
+    )
+    def check(storable, doubtful):
+        sent = storable + [case for case in doubtful if is_accepted(*case)]
+        for values in send(client, sent):
+            assert list(map(describe, values)) == [describe(value) for _, value in sent]
+
+    check()
