@@ -17,7 +17,7 @@ from .client import Client
 from .client._internal import database_of, for_worker
 from .errors import InvalidArgument, PayloadTooLarge, UnknownOption, translated
 from .worker import Batch, BatchConsumer, DeadLetter, Report, Retry, RunningJob, Worker
-from .worker._internal import Encoded, passing_json_through
+from .worker._internal import SWEEP_INTERVAL, Encoded, passing_json_through
 
 __all__ = ["Forwarder"]
 
@@ -39,7 +39,7 @@ class Forwarder(Worker):
     failure, including a call that exceeds `timeout`, is retried without limit.
 
     It handles `concurrency` batches of up to `batch_size` jobs at a time. Several forwarders can
-    serve one outbox.
+    serve one outbox. They take turns with other workers to sweep `source`.
     """
 
     def __init__(
@@ -53,6 +53,7 @@ class Forwarder(Worker):
         batch_size: int = 100,
         concurrency: int = 4,
         listen: bool = True,
+        sweep_interval: timedelta | None = SWEEP_INTERVAL,
     ) -> None:
         for name, client in (("source", source), ("target", target)):
             if not isinstance(client, Client):
@@ -69,6 +70,7 @@ class Forwarder(Worker):
             concurrency=concurrency,
             prefetch=0,
             listen=listen,
+            sweep_interval=sweep_interval,
         )
         self._target = passing_json_through(target)
         self._dedup_for, self._timeout = dedup_for, timeout

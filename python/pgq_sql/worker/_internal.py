@@ -34,7 +34,7 @@ from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import Watchdog
-from ._worker import AsyncWorker, Worker
+from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
 
 
 class TaskRegistry(ABC):

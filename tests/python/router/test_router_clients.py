@@ -140,6 +140,13 @@ def test_tasks_enqueue_on_the_router_and_run_on_the_shard(client, is_async):
     assert (client.unschedule("q1"), client.unschedule("q2")) == (True, False)
 
 
+def test_worker_sweeps_its_shard(client, sweeps):
+    Worker(client, {"q1": print}, find_shard=True, sweep_interval=HOUR).run(until_idle=True)
+    for queue, swept in (("q1", True), ("q2", False)):
+        with client.shard_client(queue) as shard:
+            assert bool(shard.reserve_sweep(HOUR)) == swept
+
+
 def test_child_processes_use_the_shard(cluster, client, tmp_path):
     (tmp_path / "app.py").write_text(
         "def run(job):\n    with job.transaction(): pass\nhandlers = {'q2': run}"

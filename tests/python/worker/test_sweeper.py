@@ -9,6 +9,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+from support.cli import pgq
+from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import wait_until
 from support.upgrade import OLDER, migrate
 from support.workers import NEVER, WAIT_TIMEOUT, Record, messages, running, set_timings
@@ -80,6 +82,28 @@ def test_one_worker_sweeps_for_all(client, proxy):
         list(executor.map(lambda worker: worker.run(until_idle=True), workers))
     assert proxy.count("reserve_sweep(") > 4
     assert proxy.count(".sweep(") == 1
+
+
+def test_forwarder_sweeps_unless_turned_off(client, conn, database):
+    add_old_dead_jobs(client, conn, 1)
+    arguments = ["outbox", "q", "--target-dsn", database, "--until-idle"]
+    pgq(database, *arguments, "--sweep-interval", "off")
+    assert dead_jobs(conn) == 1
+    pgq(database, *arguments)
+    assert dead_jobs(conn) == 0
+
+
+@pytest.mark.full
+@pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
+def test_sweep_behind_a_transaction_pooler(client, conn, server):
+    add_old_dead_jobs(client, conn, 1)
+    conn.execute(
+        f'alter database "{conn.info.dbname}" set default_transaction_isolation = serializable'
+    )
+    with Pgbouncer(server, size=2) as pooler:
+        with Client(pooler.dsn(conn.info.dbname, server.owner)) as pooled:
+            Worker(pooled, {"q": repr}, listen=False).run(until_idle=True)
+        assert dead_jobs(conn) == 0
 
 
 def test_open_reservation_blocks_no_later_turn(client, conn):

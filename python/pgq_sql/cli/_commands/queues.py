@@ -88,7 +88,7 @@ def sweep(
         bool, typer.Option("--until-done", help="Repeat until no work is left.")
     ] = False,
 ) -> Result:
-    """Run maintenance: expired leases, expired jobs and history. Suitable for cron."""
+    """Run maintenance: expired leases, expired jobs and history."""
     client = ctx.client
     done: dict[str, int] = {}
     with progress("swept", None, quiet=ctx.as_json) as show:

@@ -43,6 +43,9 @@ from .._output.values import to_json
 LogLevel = Literal["debug", "info", "warning", "error"]
 
 
+SweepInterval = Annotated[
+    Any, interval_option("Time between sweeps by any of the workers, or off.", optional=True)
+]
 UntilIdle = Annotated[bool, typer.Option("--until-idle", help="Exit when no job is ready.")]
 Listen = Annotated[bool, typer.Option(help="LISTEN for new jobs, or only poll.")]
 
@@ -101,9 +104,7 @@ def worker(
     report_interval: Annotated[
         Any, interval_option("Time between reports of the worker's state, or off.", optional=True)
     ] = "10s",
-    sweep_interval: Annotated[
-        Any, interval_option("Time between sweeps by any of the workers, or off.", optional=True)
-    ] = "1m",
+    sweep_interval: SweepInterval = "1m",
     drain_timeout: Annotated[Any, duration_option("Time to wait for handlers at exit.")] = "30s",
     listen: Listen = True,
     listener_dsn: Annotated[
@@ -210,6 +211,7 @@ def outbox(
     batch_size: Annotated[int, integer_option("Maximum jobs in a batch.", minimum=1)] = 100,
     concurrency: Annotated[int, integer_option("Maximum concurrent batches.", minimum=1)] = 4,
     listen: Listen = True,
+    sweep_interval: SweepInterval = "1m",
     until_idle: UntilIdle = False,
 ) -> Result:
     """Forward the jobs of an outbox to another server until SIGTERM or Ctrl-C."""
@@ -229,6 +231,7 @@ def outbox(
                 batch_size=batch_size,
                 concurrency=concurrency,
                 listen=listen,
+                sweep_interval=sweep_interval,
             )
         except InvalidArgument as error:
             raise typer.BadParameter(str(error)) from error
