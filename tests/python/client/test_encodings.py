@@ -152,6 +152,15 @@ def test_long_error_stays_readable_for_other_clients(client, dsn, queue, text):
     assert error.startswith(stored)
 
 
+def test_exception_class(client, queue, text, stored_emoji):
+    def fail(job):
+        raise type(text + "😀", (Exception,), {"__module__": "shop"})
+
+    job_id = client.enqueue(queue, max_attempts=1).job_id
+    assert drain(client, {queue: fail}).dead == 1
+    assert client.get_job_errors(job_id)[0].details == {"exception": f"shop.{text}{stored_emoji}"}
+
+
 @pytest.mark.parametrize("dumps", [None, json.dumps])
 def test_payload_is_stored_unchanged_or_rejected(dsn, queue, encoding, dumps):
     payload = '😀 \\u65e5 \\ä "\x01'

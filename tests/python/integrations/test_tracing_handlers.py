@@ -176,7 +176,7 @@ class TestProcess:
         (run,) = drain(client, {"emails": traced(handle)}).runs
         assert run.error is not None
         assert run.error.startswith("ValueError: boom\n")
-        assert run.error.rstrip().endswith('raise ValueError("boom")')
+        assert run.error.endswith('raise ValueError("boom")\nValueError: boom')
 
 
 class TestBatch:

@@ -25,7 +25,7 @@ def call_handler(
     """Call a synchronous handler, and call `returned` as soon as it ends.
 
     `call` receives the handler and its argument. A drain replaces it, because Django's connections
-    belong to the test.
+    belong to the test. A child replaces it to run a coroutine.
     """
     try:
         try:

@@ -20,7 +20,6 @@ import threading
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from contextvars import copy_context
-from dataclasses import replace
 from functools import partial
 from multiprocessing import current_process, spawn
 from multiprocessing.connection import Connection
@@ -168,12 +167,10 @@ class Handlers:
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
         self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
         run: Callable[..., object] = operator.call
+        self._call: Callable[..., object] = _django.call
         if isinstance(client, AsyncClient):
             run = partial(_run_in_loop, stack.enter_context(asyncio.Runner()))
-            self._consumers |= {
-                name: replace(one, handler=partial(run, _django.call_async, one.handler))
-                for name, one in self._consumers.items()
-            }
+            self._call = partial(_django.call, run, _django.call_async)
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)
         pool: Any = database_of(client).conninfo
@@ -205,6 +202,7 @@ class Handlers:
                 self._consumers[jobs[0].queue],
                 batch_of(jobs),
                 partial(parent.send, "returned"),
+                self._call,
             )
         parent.finish([self._as_row(one) for one in settlements])
 
