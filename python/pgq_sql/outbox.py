@@ -119,10 +119,16 @@ class Forwarder(Worker):
         return {}
 
     def _call(self, queue: str, payloads: list[object]) -> None:
-        with translated(), database_of(self._target).borrow() as conn, self._time_limit(conn):
-            database_of(self._target).execute(
-                conn, "deliver_outbox", queue=queue, payloads=payloads, dedup_for=self._dedup_for
-            )
+        database = database_of(self._target)
+        for this_try in database.sessions.tries():
+            with translated(), this_try, database.borrow() as conn, self._time_limit(conn):
+                database.execute(
+                    conn,
+                    "deliver_outbox",
+                    queue=queue,
+                    payloads=payloads,
+                    dedup_for=self._dedup_for,
+                )
 
     @contextmanager
     def _time_limit(self, conn: AnyConnection) -> Iterator[None]:

@@ -65,7 +65,7 @@ def test_a_switchover_that_leaves_the_old_primary_read_only(server_programs):
     with ExitStack() as stack:
         cluster = stack.enter_context(Cluster(stack.enter_context(PrivateServer(server_programs))))
         cluster.add_standby(synchronous=False)
-        client, reader = (stack.enter_context(Client(cluster.dsn)) for _ in range(2))
+        client, reader, exporter = (stack.enter_context(Client(cluster.dsn)) for _ in range(3))
         pool = stack.enter_context(ConnectionPool(cluster.dsn, min_size=3))
         pool.wait()
         with pool.connection() as old:
@@ -73,6 +73,7 @@ def test_a_switchover_that_leaves_the_old_primary_read_only(server_programs):
         for queue in ("plain", "one", "batch", "later"):
             client.create_queue(queue, max_attempts=1, visibility_timeout=LONG, keep_done=LONG)
         ids = [client.enqueue(queue).job_id for queue in ("plain", "one", "batch")]
+        assert exporter.list_jobs()
         assert reader.get_result(ids[0]).state == "live"
         batch = BatchConsumer(in_transaction)
         handlers = {"plain": plain, "one": in_transaction, "batch": batch, "later": record}
@@ -84,6 +85,7 @@ def test_a_switchover_that_leaves_the_old_primary_read_only(server_programs):
 
             with psycopg.connect(cluster.dsn, autocommit=True) as new:
                 Client(pool).create_queue("pooled")
+                assert list(exporter.export_jobs(["pooled"]))
                 resume.set()
                 assert reader.wait(ids[0], WAIT_TIMEOUT) == "done"
                 wait_until(lambda: not states(new) and listening(new), WAIT_TIMEOUT)

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from psycopg_pool import ConnectionPool
 
 from pgq_sql import Client, InvalidArgument
 from pgq_sql.outbox import Forwarder
@@ -119,3 +120,15 @@ def test_invalid_arguments(client):
         Forwarder(client, "out", "dsn")
     with pytest.raises(InvalidArgument, match="dedup_for"):
         Forwarder(client, "out", client, dedup_for=timedelta(0))
+
+
+def test_a_delivery_that_a_read_only_session_refuses_is_repeated(client, database):
+    values = iter(["on", "off"])
+
+    def configure(conn):
+        conn.execute(f"set default_transaction_read_only = {next(values)}")
+
+    pool = ConnectionPool(database, open=False, configure=configure, kwargs={"autocommit": True})
+    client.enqueue_outbox("out", "q", 1)
+    assert forward(client, Client(pool)) == (1, 0, 0)
+    assert payloads(client) == [1]

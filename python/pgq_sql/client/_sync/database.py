@@ -164,8 +164,10 @@ class Database:
     @contextmanager
     def transaction(self) -> Iterator[Connection[Any]]:
         """Borrow a connection, and run the block in one READ COMMITTED transaction."""
-        with self.borrow() as own, queue_transaction(own):
-            yield own
+        for this_try in self.sessions.tries():
+            with this_try, self.borrow() as own, queue_transaction(own):
+                this_try.hand_over(own)
+                yield own
 
     def connect(self, dsn: str | None = None) -> OwnConnection:
         """Open an autocommit connection, to `dsn` if given. The caller must close it."""
