@@ -352,8 +352,9 @@ language sql
 volatile
 set search_path from current
 as $$
-  select setval('last_sweep',
+  select setval(s.tableoid,
     floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
+  from last_sweep s
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
@@ -688,9 +689,15 @@ declare
   queue_expired bigint;
   queue_dropped bigint;
   unfinished boolean := false;
+  recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
-  perform _record_sweep();
+  begin
+    perform _record_sweep();
+  exception when undefined_table or undefined_function then
+    -- A downgrade has committed since this call began. From here on, it would wait for the call.
+    recorded := false;
+  end;
   for target_id in select * from _queues_to_sweep() loop
     lanes_removed := _remove_drained_lanes(target_id, n);
     perform _advance_watermarks(target_id);
@@ -714,7 +721,7 @@ begin
   perform _sample_queues();
   fired := (_fire_due_schedules(n)).enqueued;
   history := _sweep_history();
-  if unfinished or fired >= n or history > 0 then
+  if recorded and (unfinished or fired >= n or history > 0) then
     perform _record_sweep(unfinished => true);
   end if;
   return query values
