@@ -135,3 +135,12 @@ HANDLERS = {"q": lambda job: globals()[job.payload](job)}
 def keep_for_payload(job):
     if job.payload is not None:
         job.keep_for(timedelta(seconds=job.payload))
+
+
+LEAK = 200 * 2**20
+LEAKED = []
+
+
+def leak(job):
+    LEAKED.append(b"x" * LEAK)
+    return os.getpid()

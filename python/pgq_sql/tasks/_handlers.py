@@ -16,10 +16,18 @@ from .._db._json import NULL, Unstorable
 from .._task_names import task_name
 from ..errors import InvalidArgument, InvalidState
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import HeldJob, _Options, decoded, is_coroutine_function, log_job
+from ..worker._internal import (
+    HeldJob,
+    Rebuildable,
+    _Options,
+    decoded,
+    is_coroutine_function,
+    log_job,
+)
 from ._bridge import run_in_loop, run_in_thread
 from ._clients import Clients
 from ._options import HEADER
+from ._rebuild import recipe
 from ._task import Task
 
 AnyTask: TypeAlias = Task[..., Any, Any]
@@ -60,7 +68,7 @@ def _with_client(job: HeldJob, client: object) -> dict[str, Any]:
 
 
 @dataclass(frozen=True, slots=True)
-class TaskConsumer(Consumer[Any]):
+class TaskConsumer(Consumer[Any], Rebuildable):
     """A consumer whose `timeout` and `dead_letter_on` are those of each job's task."""
 
     tasks: Mapping[str, AnyTask]
@@ -68,6 +76,9 @@ class TaskConsumer(Consumer[Any]):
     def _for_job(self, job: HeldJob) -> _Options:
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
+
+    def _recipe(self, is_async: bool) -> Callable[[], object]:
+        return recipe(self.tasks, is_async)
 
     def _result_for_none(self, job: HeldJob) -> object:
         # JSON null distinguishes None from a result that was not stored.

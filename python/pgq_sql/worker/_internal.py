@@ -5,8 +5,9 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import replace
 from typing import Any
 
 from ..client import AsyncClient, Client
@@ -25,13 +26,17 @@ from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome
+from ._options import Options
+from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread
 from ._runners._loops import run_resuming, run_until_done
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
+from ._runtime._exit import event_loop, limit_exit
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
+from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import Watchdog
 from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
@@ -55,3 +60,36 @@ class TaskRegistry(ABC):
     @abstractmethod
     def _default_worker(self, queues: Iterable[str] | None) -> Worker | AsyncWorker:
         """Return a worker of the kind that matches the client."""
+
+
+def default_worker(tasks: TaskRegistry, queues: Iterable[str] | None) -> Worker | AsyncWorker:
+    """Return a worker for the tasks, of the kind that matches their client."""
+    return tasks._default_worker(queues)
+
+
+def options_of(worker: Worker | AsyncWorker) -> Options:
+    """Return the worker's options."""
+    return worker._options
+
+
+def client_of(worker: Worker | AsyncWorker) -> Any:
+    """Return the client that the worker was given, which is of the worker's kind."""
+    return worker._application.client
+
+
+def configure(
+    worker: Worker | AsyncWorker,
+    label: str | None,
+    references: Sequence[str],
+    options: Mapping[str, Any],
+) -> None:
+    """Override the label and options of a worker, and record the paths from which it was loaded."""
+    worker.worker = label or worker.worker
+    worker._options = replace(worker._options, **options)
+    worker._application = replace(worker._application, references=references)
+
+
+def exit_deadline(worker: Worker | AsyncWorker) -> float:
+    """Stop the worker if nothing has yet, and return the monotonic time at which its drain ends."""
+    worker.stop()
+    return worker._drain_ends

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import secrets
 import socket
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import closing, nullcontext
@@ -33,8 +35,10 @@ from ._runners._loops import containing_exits, report_exit
 from ._runners._threads import ThreadRunner
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import passing_json_through
+from ._runtime._exit import detach_executor, limit_exit
 from ._runtime._failures import exit_as_error, log_error
 from ._runtime._log import log
+from ._runtime._orphans import collect_orphans
 from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
@@ -71,8 +75,9 @@ class _Worker(HasApplication):
         # Reentrant, because signal handlers call stop().
         self._lock = threading.RLock()
         self._dispatcher: Dispatcher | None = None
+        self._stopping = self._aborting = self._closed = self._signalled = False
+        self._drain_ends = math.inf
         self._runner: AsyncRunner | None = None
-        self._stopping = self._aborting = self._closed = False
 
     @property
     def report(self) -> Report:
@@ -99,6 +104,8 @@ class _Worker(HasApplication):
             self._stopping = True
             if now:
                 self._aborting = True
+            wait = 0.0 if now else self._options.drain_timeout.total_seconds()
+            self._drain_ends = min(self._drain_ends, time.monotonic() + wait)
             dispatcher = self._dispatcher
         # Call it outside our lock: a signal handler may interrupt a thread that holds the
         # dispatcher's lock.
@@ -133,6 +140,7 @@ class _Worker(HasApplication):
                 raise Closed("the worker has been stopped", hint="Create a new worker.")
             if self._dispatcher is not None:
                 raise Closed("the worker is already running", hint="Create another worker.")
+            collect_orphans()
             if self._options.processes:
                 application = replace(self._application, client=client)
                 runner = ProcessRunner(self.worker, options, application, self._fail)
@@ -184,7 +192,9 @@ class _Worker(HasApplication):
         return database_of(self._own_client).connect(self._options.listener_dsn)
 
     def _on_signal(self) -> None:
+        self._signalled = True
         self.stop(now=self._stopping)
+        limit_exit(self._drain_ends)
 
 
 class Worker(_Worker):
@@ -252,7 +262,8 @@ class Worker(_Worker):
         """Process jobs until `stop` is called, and return the report.
 
         With `signals=True`, SIGTERM and SIGINT call `stop()`, and a second signal calls
-        `stop(now=True)`. This works only in the main thread.
+        `stop(now=True)`. This works only in the main thread. After such a signal, the program's
+        exit waits for threads only until `drain_timeout` has passed.
 
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later.
@@ -349,6 +360,8 @@ class AsyncWorker(_Worker):
                 self._finish()
                 await tasks.wait_closed(options.timings.cancel_timeout)
                 await database_of(transactions).source.close()
+                if self._signalled:
+                    detach_executor(asyncio.get_running_loop())
         return self._result()
 
     async def _wait_for_dispatcher(self, running: asyncio.Future[None]) -> None:

@@ -382,6 +382,9 @@ def test_usage_error(arguments, message, rejected):
         ("import nowhere", "ModuleNotFoundError: No module named 'nowhere'"),
         ("x = 1\nx.y", "AttributeError: 'int' object has no attribute 'y'"),
         ("x = (", "SyntaxError: "),
+        ("import sys\nsys.exit(0)", "SystemExit: 0"),
+        ("raise GeneratorExit", "GeneratorExit"),
+        ("def __getattr__(name):\n    raise SystemExit", "SystemExit"),
     ],
 )
 def test_import_failure(source, message, folder, rejected):

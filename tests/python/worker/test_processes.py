@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from contextlib import contextmanager
 from functools import partial
 
@@ -179,9 +180,10 @@ def test_coroutines_share_one_loop(client, conn):
     assert effects(conn) == [1, 1]
 
 
-def test_a_local_handler_is_rejected(client, conn):
+def test_a_handler_with_local_state_is_rejected(client, conn):
+    lock = threading.Lock()
     with pytest.raises(InvalidArgument, match="the handler for queue q cannot be pickled"):
-        run(client, [1], {"q": lambda _: None})
+        run(client, [1], {"q": lambda _: lock.locked()})
     assert states(conn) == [("ready", 0)]
 
 

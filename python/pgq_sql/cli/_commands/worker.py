@@ -1,26 +1,19 @@
 """Commands that run a worker: `pgq worker` and `pgq outbox`."""
 
-import asyncio
-import logging
-import sys
 from collections.abc import Mapping
-from contextlib import ExitStack, nullcontext
-from dataclasses import replace
+from dataclasses import fields
 from typing import Annotated, Any, Literal
 
 import typer
 
-from ..._db._conninfo import with_defaults
 from ..._schema._install import SCHEMA
 from ...client import AsyncClient, Client
-from ...client._internal import database_of
 from ...errors import InvalidArgument
-from ...health import serve_health
 from ...outbox import Forwarder
-from ...worker import AsyncWorker, Report, Schedule, Worker
-from ...worker._internal import TaskRegistry, run_resuming
+from ...worker import AsyncWorker, Schedule, Worker
+from ...worker._internal import TaskRegistry, configure, default_worker, options_of
 from .._command import Invocation, Result, command
-from .._connection import check_dsn, grant_hint
+from .._connection import check_dsn
 from .._input.handlers import (
     CLIENT,
     HANDLERS,
@@ -29,6 +22,7 @@ from .._input.handlers import (
     load_client,
     load_handlers,
     load_schedules,
+    reporting_exits,
 )
 from .._input.options import (
     choice_option,
@@ -37,8 +31,8 @@ from .._input.options import (
     interval_option,
     size_option,
 )
-from .._output.messages import FAILED, fail
-from .._output.values import to_json
+from .._operations.reloading import follow_supervisor, supervise
+from .._operations.running import configure_logging, exiting_on_failure, health_checks, run_worker
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -134,6 +128,9 @@ def worker(
     ] = None,
     health_host: Annotated[str, typer.Option(help="Address for --health-port.")] = "127.0.0.1",
     until_idle: UntilIdle = False,
+    reload: Annotated[
+        bool, typer.Option("--reload", help="Restart when a Python file changes. For development.")
+    ] = False,
     log_level: Annotated[
         str, choice_option(LogLevel, "LEVEL", "Log level: debug, info, warning or error.")
     ] = "info",
@@ -142,60 +139,30 @@ def worker(
 
     A second signal stops the worker without waiting for its handlers.
     """
+    values = dict(locals())
     if health_port is None:
         ctx.reject("without --health-port", "health_host")
     check_dsn(listener_dsn or "", "Check --listener-dsn.")
-    loaded = load_handlers(handlers)
-    periodic: tuple[Schedule, ...] = ()
-    if isinstance(loaded, TaskRegistry):
-        try:
-            loaded = loaded._default_worker(queue or None)
-        except TypeError as error:
-            raise typer.BadParameter(str(error), param_hint=HANDLERS) from error
-        periodic = tuple(loaded._options.schedules)
-    else:
-        ctx.reject(f"with {handlers}, which is not a Tasks object", "queue")
-    if isinstance(loaded, Mapping):
-        loaded = _create_worker(ctx, loaded, client)
-    else:
-        ctx.reject(f"with {handlers}, which has its own client", "client", "dsn", "schema")
-    if processes or loaded._options.processes:
-        ctx.reject("with processes, which run one handler each", "concurrency")
-    else:
-        ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
-    _configure_logging(log_level)
-    options: dict[str, Any] = {
-        "concurrency": concurrency,
-        "prefetch": prefetch,
-        "processes": processes,
-        "max_jobs_per_process": max_jobs_per_process,
-        "max_memory_per_process": max_memory_per_process,
-        "max_abandoned": max_abandoned,
-        "renew_interval": renew_interval,
-        "report_interval": report_interval,
-        "sweep_interval": sweep_interval,
-        "create_queues": create_queues,
-        "prune_schedules": prune_schedules,
-        "poll_interval": poll_interval,
-        "drain_timeout": drain_timeout,
-        "find_shard": find_shard,
-        "listen": listen,
-        "listener_dsn": listener_dsn,
-        "schedules": None if schedules is None else (*periodic, *load_schedules(schedules)),
-    }
-    given = {name: value for name, value in options.items() if ctx.is_given(name)}
-    loaded._options = replace(loaded._options, **given)
-    loaded.worker = label or loaded.worker
-    with ExitStack() as stack:
-        if health_port is not None:
-            try:
-                stack.enter_context(serve_health(loaded, health_port, host=health_host))
-            except InvalidArgument as error:
-                raise typer.BadParameter(f"the health {error}") from error
-            except OSError as error:
-                address = f"{health_host} port {health_port}"
-                fail(f"cannot serve health checks on {address}: {error.strerror}", FAILED)
-        return _summary(_run_worker(loaded, until_idle))
+    references = [one for one in (handlers, client) if one is not None]
+    if reload:
+        ctx.reject("with --reload", "until_idle")
+        if not follow_supervisor():
+            raise typer.Exit(supervise(filter(None, [*references, schedules])))
+    with exiting_on_failure():
+        loaded, periodic = _load_worker(ctx, handlers, queue, client)
+        if processes or options_of(loaded).processes:
+            ctx.reject("with processes, which run one handler each", "concurrency")
+        else:
+            ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
+        configure_logging(log_level)
+        # The other flags have the names of the worker's options.
+        names = {one.name for one in fields(options_of(loaded))}
+        given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}
+        if schedules is not None:
+            given["schedules"] = (*periodic, *load_schedules(schedules))
+        configure(loaded, label, references, given)
+        with health_checks(loaded, health_host, health_port):
+            return run_worker(loaded, until_idle)
 
 
 @command()
@@ -235,8 +202,29 @@ def outbox(
             )
         except InvalidArgument as error:
             raise typer.BadParameter(str(error)) from error
-        _configure_logging("info")
-        return _summary(_run_worker(forwarder, until_idle))
+        configure_logging("info")
+        return run_worker(forwarder, until_idle)
+
+
+def _load_worker(
+    ctx: Invocation, reference: str, queues: list[str] | None, client: str | None
+) -> tuple[Worker | AsyncWorker, tuple[Schedule, ...]]:
+    """Import or create the worker. Also return the schedules of its tasks."""
+    loaded = load_handlers(reference)
+    periodic: tuple[Schedule, ...] = ()
+    if isinstance(loaded, TaskRegistry):
+        try:
+            with reporting_exits(f"creating a worker for {reference} failed"):
+                loaded = default_worker(loaded, queues or None)
+        except TypeError as error:
+            raise typer.BadParameter(str(error), param_hint=HANDLERS) from error
+        periodic = options_of(loaded).schedules
+    else:
+        ctx.reject(f"with {reference}, which is not a Tasks object", "queue")
+    if isinstance(loaded, Mapping):
+        return _create_worker(ctx, loaded, client), periodic
+    ctx.reject(f"with {reference}, which has its own client", "client", "dsn", "schema")
+    return loaded, periodic
 
 
 def _create_worker(
@@ -251,46 +239,3 @@ def _create_worker(
         ctx.reject("with --client", "dsn", "schema")
         client = load_client(reference, kind)
     return Worker(client, handlers) if isinstance(client, Client) else AsyncWorker(client, handlers)
-
-
-def _configure_logging(log_level: str) -> None:
-    """Log to stderr, unless the application has already configured logging."""
-    logging.basicConfig(
-        level=log_level.upper(), format="%(asctime)s %(levelname)s %(name)s: %(message)s"
-    )
-
-
-def _summary(report: Report) -> Result:
-    """Report the counts of a worker that has stopped."""
-    return Result(report, ", ".join(f"{name} {count}" for name, count in to_json(report).items()))
-
-
-def _run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Report:
-    """Run the worker until it stops, then close its client."""
-    client = worker._client if isinstance(worker, Worker) else worker._async_client
-    conninfo = database_of(client).conninfo
-    with (
-        grant_hint(with_defaults(conninfo), client.schema, "worker")
-        if isinstance(conninfo, str | None)
-        else nullcontext()
-    ):
-        # Do not check the connection first: the worker waits for an unreachable database.
-        if isinstance(worker, Worker):
-            with _unopened_pool(client), worker._client:
-                return worker.run(signals=True, until_idle=until_idle)
-        # psycopg rejects the default loop of Windows. Elsewhere, the default is a selector loop
-        # unless the application has installed another.
-        loop_factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
-        with asyncio.Runner(loop_factory=loop_factory) as runner:
-            return run_resuming(runner, _run_async(worker, until_idle))
-
-
-async def _run_async(worker: AsyncWorker, until_idle: bool) -> Report:
-    async with _unopened_pool(worker._async_client), worker._async_client:
-        return await worker.run(signals=True, until_idle=until_idle)
-
-
-def _unopened_pool(client: Client | AsyncClient) -> Any:
-    """Return a context that opens and closes the client's pool, if it has one that is not open."""
-    pool = database_of(client).conninfo
-    return pool if getattr(pool, "closed", False) else nullcontext()

@@ -4,7 +4,8 @@ import importlib
 import os
 import sys
 import traceback
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, NoReturn
 
 import typer
@@ -62,16 +63,17 @@ def _import_object(reference: str, metavar: str) -> Any:
         raise _usage_error(reference, f"expected {metavar}, for example {example}", metavar)
     if os.getcwd() not in sys.path:
         sys.path.insert(0, os.getcwd())
+    failed = f"importing {module_name} failed"
     loaded: Any = None
     try:
         loaded = importlib.import_module(module_name)
     except ModuleNotFoundError as error:
         # If one of the module's own imports is missing, this is not a usage error.
         if error.name is None or not f"{module_name}.".startswith(f"{error.name}."):
-            _import_failed(module_name, error)
+            _report(failed, error)
         raise _usage_error(reference, f"module {error.name} was not found", metavar) from error
-    except Exception as error:
-        _import_failed(module_name, error)
+    except BaseException as error:
+        _report(failed, error)
     for name in path.split("."):
         try:
             loaded = getattr(loaded, name)
@@ -79,6 +81,8 @@ def _import_object(reference: str, metavar: str) -> Any:
             raise _usage_error(
                 reference, f"attribute {name} was not found in {module_name}", metavar
             ) from error
+        except BaseException as error:
+            _report(failed, error)
     return loaded
 
 
@@ -91,13 +95,26 @@ def is_async(handler: Any) -> bool:
     return is_coroutine_function(_unwrap(handler))
 
 
-def _import_failed(module: str, error: Exception) -> NoReturn:
+@contextmanager
+def reporting_exits(summary: str) -> Iterator[None]:
+    """Report `SystemExit` and the like from the application, which could look like a success."""
+    try:
+        yield
+    except Exception:
+        raise
+    except BaseException as error:
+        _report(summary, error)
+
+
+def _report(summary: str, error: BaseException) -> NoReturn:
+    if isinstance(error, KeyboardInterrupt):
+        raise error
     location = ""
     if not isinstance(error, SyntaxError):  # its message already includes the location
         frame = traceback.extract_tb(error.__traceback__)[-1]
         location = f" ({frame.filename}, line {frame.lineno})"
     message = single_line(f"{type(error).__name__}: {error}{location}")
-    fail(f"importing {module} failed: {message}", FAILED)
+    fail(f"{summary}: {message}", FAILED)
 
 
 def _usage_error(reference: str, reason: str, metavar: str = HANDLERS) -> typer.BadParameter:

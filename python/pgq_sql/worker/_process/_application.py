@@ -2,27 +2,22 @@
 
 from __future__ import annotations
 
-import inspect
-import pickle
 import sys
-from collections import ChainMap, UserDict
-from collections.abc import Callable, Collection, Mapping
+from collections import ChainMap, UserDict, defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, fields
-from functools import partial
+from dataclasses import dataclass
+from functools import cached_property, partial
 from importlib import import_module
-from types import MappingProxyType, ModuleType
-from typing import Any, TypeAlias
+from operator import attrgetter
+from types import FunctionType, MappingProxyType, ModuleType
+from typing import Any
 
 from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
-from .._handlers import _decorators
 from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
-
-Loaders: TypeAlias = list[Callable[[], Any]]
-"""Picklable alternatives for loading one object. Only the child can find out which of them work,
-because it lacks the names that are assigned under `if __name__ == "__main__"`."""
+from ._pickling import Loader, copy_with_closures, plain_copy
 
 HINT = (
     "Define the handlers and the client at module level, and run the worker under"
@@ -36,64 +31,115 @@ class Application:
 
     client: Client | AsyncClient
     consumers: Mapping[str, AnyConsumer]
+    references: Sequence[str] = ()
+    """The `module:name` paths that `pgq worker` has imported. A child imports them too."""
 
     def loader(self) -> Callable[[], Application]:
         """Return a picklable function that returns an equivalent object in another process."""
+        loaders = _Loaders(self)
+        consumers = {
+            queue: loaders.require(one, f"the handler for queue {queue}")
+            for queue, one in self.consumers.items()
+        }
+        return partial(
+            _load, self.references, loaders.require(self.client, "the client"), consumers
+        )
 
-        def require(value: object, name: str) -> Loaders:
-            if loaders := _loaders(value, list(self.consumers)):
-                return loaders
+
+class HasApplication:
+    """The base class by which a module-level worker is recognized."""
+
+    _application: Application
+
+
+class Rebuildable:
+    """A consumer that the application's own objects can create again in a child."""
+
+    __slots__ = ()
+
+    def _recipe(self, is_async: bool) -> Callable[[], object]:
+        """Return a function that creates an equivalent consumer."""
+        raise NotImplementedError
+
+
+class _Loaders:
+    """Finds the ways in which a child may get each object of an application."""
+
+    def __init__(self, application: Application) -> None:
+        self._application = application
+        self._queues = list(application.consumers)
+        # Each entry holds its object, so that the id is not reused.
+        self._known: dict[int, tuple[object, Loader]] = {}
+
+    def require(self, value: object, name: str) -> Loader:
+        if not (loader := self._loader(value)).alternatives:
             raise InvalidArgument(
                 f"{name} cannot be pickled or imported by a child process", hint=HINT
             )
+        return loader
 
-        consumers = {
-            queue: require(one, f"the handler for queue {queue}")
-            for queue, one in self.consumers.items()
-        }
-        client = require(self.client, "the client")
-        parts: dict[str, Loaders] = {
-            "consumers": [partial(_construct, dict, consumers)],
-            "client": client,
-        }
-        return partial(_construct, Application, parts)
+    def _loader(self, value: object) -> Loader:
+        if id(value) not in self._known:
+            self._known[id(value)] = value, (loader := Loader())
+            loader.alternatives += filter(None, self._alternatives(value))
+        return self._known[id(value)][1]
+
+    def _alternatives(self, value: Any) -> Iterator[Callable[[], object] | None]:
+        if plain := plain_copy(value):
+            yield plain
+            return
+        if issubclass(type(value), Client | AsyncClient):
+            # The module's own client may have been created with other settings.
+            yield self._result_of(_client_recipe(value))
+            yield from self._imports(value)
+            return
+        if issubclass(type(value), Rebuildable):
+            is_async = isinstance(self._application.client, AsyncClient)
+            yield self._result_of(value._recipe(is_async))
+        yield from self._imports(value)
+        yield copy_with_closures(value, self._part)
+
+    def _result_of(self, recipe: Callable[[], object]) -> Callable[[], object] | None:
+        copy = copy_with_closures(recipe, self._part)
+        return copy and partial(_call_result, copy)
+
+    def _part(self, value: object) -> Loader | None:
+        """Return a loader for a part of a copied object, or None to copy the part as well."""
+        if issubclass(type(value), Client | AsyncClient) or (
+            id(value) in self._places and not plain_copy(value)
+        ):
+            return self.require(value, type(value).__name__)
+        return None
+
+    def _imports(self, value: object) -> Iterator[Callable[[], object]]:
+        handler = _handler_of(value)
+        for path, key, _ in self._places.get(id(value), ()):
+            origin = getattr(handler, "__module__", None)
+            yield partial(_import, origin, path, self._queues, key, _kind(value))
+
+    @cached_property
+    def _places(self) -> Mapping[int, list[tuple[str, str, object]]]:
+        """The paths and keys of each module-level object, by its id, with the object itself."""
+        found = defaultdict(list)
+        for path, root in self._roots():
+            for key, member in _members(root, self._queues).items():
+                found[id(member)].append((path, key, member))
+        return found
+
+    def _roots(self) -> Iterator[tuple[str, object]]:
+        for path in self._application.references:
+            yield path, _resolve(path)
+        for path, module in sys.modules.copy().items():
+            if issubclass(type(module), ModuleType):
+                # vars() would load a lazily imported module.
+                for name, root in object.__getattribute__(module, "__dict__").copy().items():
+                    yield f"{path}:{name}", root
 
 
-def _loaders(value: object, queues: Collection[str]) -> Loaders:
-    """Pickle the value, or else construct it from its parts or find it at module level."""
-    with suppress(Exception):
-        return [partial(pickle.loads, pickle.dumps(value))]
-    found: Loaders = []
-    factory, arguments = _parts(value)
-    parts = {name: _loaders(part, queues) for name, part in arguments.items()}
-    if parts and all(parts.values()):
-        with suppress(Exception):
-            pickle.dumps(factory)
-            found.append(partial(_construct, factory, parts))
-    for path, module in sys.modules.copy().items():
-        if not issubclass(type(module), ModuleType):
-            continue
-        # vars() would load a lazily imported module.
-        for name, root in object.__getattribute__(module, "__dict__").copy().items():
-            for key, member in _members(root, queues).items():
-                if member is value:
-                    origin = getattr(value, "__module__", path)
-                    found.append(partial(_import, origin, path, name, queues, key))
-    return found
-
-
-def _parts(value: object) -> tuple[Callable[..., object], dict[str, object]]:
-    """Return the call that created one of this package's objects. Others have no arguments."""
-    if isinstance(value, Consumer | BatchConsumer):
-        return type(value), {field.name: getattr(value, field.name) for field in fields(value)}
-    if isinstance(value, Client | AsyncClient):
-        names = ("conninfo", "schema", "dumps", "loads")
-        return type(value), {name: getattr(database_of(value), name) for name in names}
-    if inspect.isfunction(value) and value.__globals__ is vars(_decorators):
-        cells = inspect.getclosurevars(value).nonlocals
-        arguments = {"handler": cells["call"], "make_context": cells["make_context"]}
-        return _decorators.wrap_handler, arguments
-    return type(value), {}
+def _client_recipe(client: Any) -> Callable[[], object]:
+    names = ("conninfo", "schema", "dumps", "loads")
+    kind: Callable[..., object] = type(client)
+    return partial(kind, **{name: getattr(database_of(client), name) for name in names})
 
 
 def _members(root: Any, queues: Collection[str]) -> dict[str, object]:
@@ -109,29 +155,41 @@ def _members(root: Any, queues: Collection[str]) -> dict[str, object]:
     return found
 
 
-class HasApplication:
-    """The base class by which a module-level worker is recognized."""
+def _resolve(path: str) -> object:
+    module, _, names = path.partition(":")
+    return attrgetter(names)(import_module(module))
 
-    _application: Application
+
+def _handler_of(value: Any) -> Any:
+    return value.handler if issubclass(type(value), Consumer | BatchConsumer) else value
+
+
+def _kind(value: object) -> str:
+    """Name an object's code or type, which is the same in each process."""
+    one = _handler_of(value)
+    return one.__code__.co_qualname if type(one) is FunctionType else type(one).__qualname__
 
 
 # These run in the child.
 
 
-def _import(origin: str, module: str, name: str, queues: Collection[str], key: str) -> object:
-    import_module(origin)  # it may add the handler to another module's mapping
-    return _members(getattr(import_module(module), name), queues)[key]
+def _load(
+    references: Sequence[str], client: Loader, consumers: Mapping[str, Loader]
+) -> Application:
+    # These modules may set up logging and the like, even if they do not define the handlers.
+    for path in references:
+        import_module(path.partition(":")[0])
+    return Application(client(), {queue: load() for queue, load in consumers.items()})
 
 
-def _construct(factory: Callable[..., Any], parts: Mapping[str, Loaders]) -> Any:
-    return factory(**{name: _load(loaders) for name, loaders in parts.items()})
+def _import(origin: str | None, path: str, queues: Collection[str], key: str, kind: str) -> object:
+    if origin:
+        import_module(origin)  # it may add the handler to another module's mapping
+    value = _members(_resolve(path), queues)[key]
+    if _kind(value) != kind:
+        raise LookupError(f"{path} has another value after an import")
+    return value
 
 
-def _load(loaders: Loaders) -> object:
-    errors = []
-    for load in loaders:
-        try:
-            return load()
-        except Exception as error:
-            errors.append(error)
-    raise errors[0]
+def _call_result(load: Callable[[], Any]) -> object:
+    return load()()

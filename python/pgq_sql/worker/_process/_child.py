@@ -17,6 +17,7 @@ import os
 import queue
 import signal
 import threading
+import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from contextvars import copy_context
@@ -41,6 +42,7 @@ from .._runners._loops import run_resuming
 from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._encoded import Encoded
+from .._runtime._exit import event_loop, limit_exit
 from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._signals import STOP_SIGNALS, handle_signals
@@ -51,6 +53,8 @@ from ._logs import forward_logs
 
 CONNECTIONS = 8
 """The connection limit for one call, which may use several jobs of a batch at once."""
+THREAD_TIMEOUT = 3.0
+"""Seconds that an exiting child waits for threads before it runs its exit handlers."""
 
 
 def main(descriptor: int) -> None:
@@ -60,6 +64,7 @@ def main(descriptor: int) -> None:
     os.register_at_fork(after_in_child=pipe.close)
     parent = Parent(pipe)
     with ExitStack() as stack:
+        stack.callback(lambda: limit_exit(time.monotonic() + THREAD_TIMEOUT))
         # A service manager may signal every process, but only the parent decides when to stop.
         stack.enter_context(handle_signals(lambda: None))
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
@@ -169,7 +174,7 @@ class Handlers:
         run: Callable[..., object] = operator.call
         self._call: Callable[..., object] = _django.call
         if isinstance(client, AsyncClient):
-            run = partial(_run_in_loop, stack.enter_context(asyncio.Runner()))
+            run = partial(_run_in_loop, stack.enter_context(event_loop()))
             self._call = partial(_django.call, run, _django.call_async)
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)

@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from contextlib import ExitStack, suppress
 from multiprocessing import Pipe, spawn
 from subprocess import DEVNULL, Popen, TimeoutExpired
@@ -19,6 +20,8 @@ os.killpg(0, 9)"""
 CHILD = """\
 import sys; sys.path[:] = sys.argv[1:]
 from {package}._child import main; main({descriptor})"""
+ORPHAN_TIMEOUT = 1.0
+"""Seconds to wait for the other processes of a killed group."""
 
 
 class ProcessGroup:
@@ -29,7 +32,7 @@ class ProcessGroup:
     """
 
     def __init__(self) -> None:
-        self.killed = False
+        self.killed = self._collected = False
         self._lock = threading.Lock()
         with ExitStack() as stack:
             self._pipe, theirs = map(stack.enter_context, Pipe())
@@ -48,6 +51,11 @@ class ProcessGroup:
             )
             theirs.close()
             self._resources = stack.pop_all()
+
+    @property
+    def pid(self) -> int:
+        """The child's process id."""
+        return self._child.pid
 
     def send(self, *message: object) -> None:
         """Send a message. If the child has ended, `receive` reports that."""
@@ -79,7 +87,20 @@ class ProcessGroup:
             self._child.wait(timeout)
         self._resources.close()
         self._child.kill()  # it may have left the group
-        if (status := self._child.wait()) >= 0:
+        status = self._child.wait()
+        self._collect_orphans()
+        if status >= 0:
             return f"exited with status {status}"
         names = {one.value: one.name for one in signal.Signals}
         return f"was killed by {names.get(-status, f'signal {-status}')}"
+
+    def _collect_orphans(self) -> None:
+        """Wait for the child's own processes, which a parent that is PID 1 inherits."""
+        if self._collected:
+            return  # the group's id may have been reused
+        self._collected = True
+        deadline = time.monotonic() + ORPHAN_TIMEOUT
+        with suppress(ChildProcessError):
+            while time.monotonic() < deadline:
+                if not os.waitpid(-self._monitor.pid, os.WNOHANG)[0]:
+                    time.sleep(0.005)

@@ -31,11 +31,12 @@ from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
 from ._group import ProcessGroup
 from ._logs import handle_forwarded, log_settings
+from ._memory import MemoryLimit
 
 CHECK_INTERVAL = 0.1
 """Seconds between checks of a child and of `job.lost`."""
-EXIT_TIMEOUT = 5.0
-"""Seconds that a child gets for its exit handlers."""
+EXIT_TIMEOUT = 8.0
+"""Seconds that a child gets for its threads and exit handlers."""
 MAX_FAILED_STARTS = 3
 """The number of consecutive children that may die during start-up before the worker stops."""
 
@@ -57,6 +58,7 @@ class ProcessRunner:
         if os.name != "posix":
             raise InvalidArgument("processes requires a POSIX system, such as Linux or macOS")
         self._max_jobs = options.max_jobs_per_process or math.inf
+        self._memory = MemoryLimit(options.max_memory_per_process)
         self._load = application.loader()
         self._preparation = spawn.get_preparation_data("pgq-handler")
         self._preparation["authkey"] = bytes(self._preparation["authkey"])
@@ -67,6 +69,7 @@ class ProcessRunner:
         self._closed = threading.Event()
         self._children: set[ProcessGroup] = set()
         self._ready: set[ProcessGroup] = set()
+        self._busy: set[ProcessGroup] = set()
         # Guards `call.executor`, so that `cancel` cannot kill a child during its next call.
         self._lock = threading.Lock()
         self._threads = [
@@ -102,6 +105,9 @@ class ProcessRunner:
         self._closed.set()
         self.wake(len(self._threads))
         self._join(timeout)
+        for child in self._busy.copy():
+            child.kill()
+        self._join(EXIT_TIMEOUT)  # the other children run their exit handlers
         for child in self._children.copy():
             child.kill()
         self._join(EXIT_TIMEOUT)
@@ -146,6 +152,7 @@ class ProcessRunner:
     def _serve(self, child: ProcessGroup) -> None:
         """Pass calls to the child until it ends or must be replaced."""
         jobs_left, restart_at = self._max_jobs, time.monotonic() + self._restart_pause
+        self._memory.check_start(child.pid)
         self._ready.add(child)
         self._events.slot_added()
         try:
@@ -153,7 +160,7 @@ class ProcessRunner:
                 if (call := self._events.start_next()) is not None:
                     settlements = self._call(child, call)
                     jobs_left -= len(call.jobs)
-                    if child.killed or jobs_left <= 0:
+                    if child.killed or jobs_left <= 0 or self._memory.is_exceeded(child.pid):
                         # Remove the slot first, so that the dispatcher claims no job for it.
                         self._ready.discard(child)
                     self._events.finished(call, settlements)
@@ -175,6 +182,7 @@ class ProcessRunner:
         jobs = {job.key: job for job in call.jobs}
         held, started = set(jobs), False
         call.executor = child
+        self._busy.add(child)
         try:
             child.send("call", [_columns(job) for job in call.jobs])
             while True:
@@ -205,6 +213,7 @@ class ProcessRunner:
                 return released(call.jobs)
             return from_exception(call.consumer, call.jobs, error)
         finally:
+            self._busy.discard(child)
             self._events.returned(call)
             with self._lock:
                 call.executor = None

@@ -1,0 +1,91 @@
+"""Runs a worker as the process's only work, from its logging set-up to its exit."""
+
+import asyncio
+import logging
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
+from functools import partial
+from typing import Any
+
+import typer
+
+from ..._db._conninfo import with_defaults
+from ...client import AsyncClient, Client
+from ...client._internal import database_of
+from ...errors import InvalidArgument
+from ...health import serve_health
+from ...worker import AsyncWorker, Report, Worker
+from ...worker._internal import client_of, event_loop, exit_deadline, limit_exit, run_resuming
+from .._command import Result
+from .._connection import grant_hint
+from .._input.handlers import reporting_exits
+from .._output.messages import FAILED, fail
+from .._output.values import to_json
+
+
+def configure_logging(log_level: str) -> None:
+    """Log to stderr, unless the application has already configured logging."""
+    logging.basicConfig(
+        level=log_level.upper(), format="%(asctime)s %(levelname)s %(name)s: %(message)s"
+    )
+
+
+@contextmanager
+def health_checks(worker: Worker | AsyncWorker, host: str, port: int | None) -> Iterator[None]:
+    """Serve the worker's health checks during a block, if there is a port."""
+    with ExitStack() as stack:
+        if port is not None:
+            try:
+                stack.enter_context(serve_health(worker, port, host=host))
+            except InvalidArgument as error:
+                raise typer.BadParameter(f"the health {error}") from error
+            except OSError as error:
+                fail(f"cannot serve health checks on {host} port {port}: {error.strerror}", FAILED)
+        yield
+
+
+@contextmanager
+def exiting_on_failure() -> Iterator[None]:
+    """If the block fails, do not let threads that the application has started delay the exit."""
+    try:
+        yield
+    except BaseException:
+        limit_exit(time.monotonic())
+        raise
+
+
+def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
+    """Run the worker until it stops, close its client, and return its counts."""
+    client = client_of(worker)
+    conninfo = database_of(client).conninfo
+    with (
+        grant_hint(with_defaults(conninfo), client.schema, "worker")
+        if isinstance(conninfo, str | None)
+        else nullcontext(),
+        reporting_exits("the application stopped the worker"),
+    ):
+        # Do not check the connection first: the worker waits for an unreachable database.
+        if isinstance(worker, Worker):
+            with _unopened_pool(client), client:
+                report = worker.run(signals=True, until_idle=until_idle)
+        else:
+            # psycopg rejects the default loop of Windows. Elsewhere, the default is a selector loop
+            # unless the application has installed another.
+            factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
+            with event_loop(partial(exit_deadline, worker), factory) as runner:
+                report = run_resuming(runner, _run_async(worker, client, until_idle))
+    limit_exit(exit_deadline(worker))
+    return Result(report, ", ".join(f"{name} {count}" for name, count in to_json(report).items()))
+
+
+async def _run_async(worker: AsyncWorker, client: AsyncClient, until_idle: bool) -> Report:
+    async with _unopened_pool(client), client:
+        return await worker.run(signals=True, until_idle=until_idle)
+
+
+def _unopened_pool(client: Client | AsyncClient) -> Any:
+    """Return a context that opens and closes the client's pool, if it has one that is not open."""
+    pool = database_of(client).conninfo
+    return pool if getattr(pool, "closed", False) else nullcontext()

@@ -1,0 +1,117 @@
+"""How a child process gets the application's handlers and middleware, and its memory limit."""
+
+import logging
+import pickle
+import sys
+
+import pytest
+
+from pgq_sql import Consumer, Report, Worker
+from pgq_sql.metrics import timed
+from support import middleware_app as app
+from support import process_app
+from support.install_methods import pgq
+from support.workers import SECOND
+
+QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
+pytestmark = pytest.mark.full
+
+
+def results(conn):
+    return [one for (one,) in conn.execute("select result from pgq_sql.done_jobs order by job_id")]
+
+
+def test_closures_share_the_childs_module(client, conn):
+    handler = app.tagged("outer", app.LOCK)(timed(app.Forward(app.tagged("in")(app.count_calls))))
+    client.enqueue_many("q", [1, 2])
+    Worker(client, {"q": Consumer(handler)}, processes=1).run(until_idle=True)
+    assert results(conn) == [[[2 * n, "in", n, False], "outer", n, True] for n in (1, 2)]
+
+
+def test_the_child_applies_the_middleware_of_tasks(client, conn):
+    with app.tasks.bind(client):
+        app.TASKS[0].enqueue()
+        app.tasks.worker(processes=1).run(until_idle=True)
+    assert results(conn) == [[[7, "exclusive"], "outer", 1, False]]
+
+
+def loader(client, handler):
+    return pickle.dumps(Worker(client, {"q": handler})._application.loader())
+
+
+def test_a_module_level_handler_that_was_decorated_later_is_copied(client, monkeypatch):
+    handler = app.tagged("late")(app.count_calls)
+    monkeypatch.setattr(app, "HANDLERS", {"q": handler}, raising=False)
+    data = loader(client, handler)
+    app.HANDLERS["q"] = app.count_calls  # as after an import
+    loaded = pickle.loads(data)()
+    with loaded.client:
+        assert loaded.consumers["q"].handler(None)[1] == "late"
+
+
+def test_a_missing_global_fails_the_start_instead_of_the_jobs(client, monkeypatch):
+    data = loader(client, app.tagged("any")(app.count_calls))
+    monkeypatch.delattr(app, "CALLS")
+    with pytest.raises(NameError, match="'CALLS' is not defined when"):
+        pickle.loads(data)()
+
+
+SET_UP = """
+import os, threading
+os.environ[f"IMPORTED_BY_{os.getpid()}"] = "yes"
+
+def handlers():
+    from lib import locked, set_up
+    return {"q": locked(set_up, threading.Lock())}
+
+class App:
+    handlers = handlers()
+"""
+LIBRARY = """
+import os
+def locked(handler, lock): return lambda job: [handler(job), lock.locked()]
+def set_up(job): return os.environ.get(f"IMPORTED_BY_{os.getpid()}")
+"""
+
+
+def test_the_child_imports_the_path_that_the_command_was_given(client, conn, database, tmp_path):
+    (tmp_path / "app.py").write_text(SET_UP)
+    (tmp_path / "lib.py").write_text(LIBRARY)
+    client.enqueue("q")
+    pgq(database, "worker", "app:App.handlers", "--processes=1", "--until-idle", cwd=tmp_path)
+    assert results(conn) == [["yes", False]]
+
+
+def test_an_exit_during_the_childs_import_fails_the_command(client, database, tmp_path):
+    (tmp_path / "app.py").write_text(
+        "import os, sys\n"
+        "if os.environ.setdefault('PARENT', str(os.getpid())) != str(os.getpid()): sys.exit(0)\n"
+        "HANDLERS = {'q': print}"
+    )
+    arguments = ("app:HANDLERS", "--processes=1", "--until-idle")
+    result = pgq(database, "worker", *arguments, cwd=tmp_path, fails=True)
+    assert "pgq: a child process cannot start: SystemExit" in result.err
+
+
+def run_with_limit(client, payloads, limit):
+    client.enqueue_many("q", payloads)
+    worker = Worker(client, process_app.HANDLERS, processes=1, max_memory_per_process=limit)
+    assert worker.run(until_idle=True) == Report(claimed=len(payloads), acked=len(payloads))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems may compress the memory")
+def test_a_child_above_the_memory_limit_is_replaced(client, conn, caplog):
+    caplog.set_level(logging.INFO)
+    ballast = b"x" * process_app.LEAK  # the parent's size does not count
+    run_with_limit(client, ["pid", "leak", "pid"], len(ballast))
+    first, second, third = results(conn)
+    assert first == second != third
+    assert caplog.text.count("replacing child process") == 1
+    assert f"replacing child process {first}: it uses" in caplog.text
+
+
+@pytest.mark.slow
+def test_a_memory_limit_below_the_size_of_a_new_child(client, conn, caplog):
+    run_with_limit(client, ["pid", "pid"], 1)
+    assert len(set(results(conn))) == 2
+    assert caplog.text.count("each child will run only one call") == 1

@@ -1,0 +1,202 @@
+"""The end of a worker's process, and of the processes that its handlers leave behind."""
+
+import os
+import subprocess
+import sys
+from contextlib import contextmanager
+
+import pytest
+
+from support.servers import wait_until
+from support.workers import WAIT_TIMEOUT, states
+
+QUEUE_OPTIONS = {"max_attempts": 1}
+pytestmark = pytest.mark.full
+
+APP = """
+import asyncio, atexit, logging.handlers, multiprocessing, os, sys, threading, time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from pathlib import Path
+from pgq_sql import AsyncClient, AsyncWorker
+
+buffer = logging.handlers.MemoryHandler(1000, 100, logging.FileHandler("log"))
+logging.basicConfig(handlers=[buffer])
+pool = ThreadPoolExecutor()
+
+@atexit.register
+def at_exit():
+    assert threading.current_thread() is threading.main_thread()
+    Path(f"exited-{os.getpid()}").touch()
+
+def block():
+    Path("started").touch()
+    time.sleep(600)
+
+async def resist():
+    while True:
+        try:
+            await asyncio.sleep(600)
+        except asyncio.CancelledError:
+            pass
+
+async def leave_work(job):
+    global task
+    if job.payload == "task":
+        task = asyncio.create_task(resist())
+    elif job.payload == "process":
+        multiprocessing.get_context("spawn").Process(target=time.sleep, args=[600]).start()
+    elif job.payload == "threads":
+        pool.submit(time.sleep, 600)
+        threading.Thread(target=time.sleep, args=[600], name="left", daemon=False).start()
+        asyncio.get_running_loop().run_in_executor(None, time.sleep, 600)
+    else:
+        await asyncio.to_thread(block)
+
+def finish_later(job):
+    def finish():
+        threading.main_thread().join()
+        time.sleep(1.5)
+        Path("finished").touch()
+    threading.Thread(target=finish, daemon=False).start()
+
+HANDLERS, LATER = {"q": leave_work}, {"q": finish_later}
+
+async def main():
+    async with AsyncClient(os.environ["PGQ_DSN"]) as client:
+        await AsyncWorker(client, HANDLERS, drain_timeout=timedelta(0)).run(signals=True)
+
+if __name__ == "__main__":
+    asyncio.run(main())
+    sys.exit(7)
+"""
+PGQ = ("-m", "pgq_sql", "worker")
+
+
+@pytest.fixture
+def start(client, database, tmp_path):
+    (tmp_path / "app.py").write_text(APP)
+
+    @contextmanager
+    def python(*arguments):
+        with subprocess.Popen(
+            [sys.executable, *arguments],
+            cwd=tmp_path,
+            env=os.environ | {"PGQ_DSN": database},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    return python
+
+
+def ending(process):
+    """Wait until the process and everything that has inherited its output have ended."""
+    text, _ = process.communicate(timeout=WAIT_TIMEOUT)
+    return process.returncode, text
+
+
+def terminate(process, conn, tmp_path):
+    def only_one_job_runs():
+        return (tmp_path / "started").exists() and len(states(conn)) == 1
+
+    wait_until(only_one_job_runs, WAIT_TIMEOUT)
+    process.terminate()
+    result = ending(process)
+    assert states(conn) == [("ready", 0)]
+    assert (tmp_path / f"exited-{process.pid}").exists()
+    assert "exiting with threads still running: " in (tmp_path / "log").read_text()
+    return result
+
+
+def test_the_command_exits_despite_the_work_that_handlers_left(client, conn, start, tmp_path):
+    client.enqueue_many("q", ["task", "process", "threads", "to_thread"])
+    with start(*PGQ, "app:HANDLERS", "--drain-timeout=0s") as process:
+        status, text = terminate(process, conn, tmp_path)
+    assert status == 0
+    assert "claimed 4, acked 3" in text
+
+
+def test_a_program_exits_with_its_own_status(client, conn, start, tmp_path):
+    client.enqueue_many("q", ["threads", "to_thread"])
+    with start("app.py") as process:
+        assert terminate(process, conn, tmp_path) == (7, "")
+
+
+def test_threads_may_finish_within_the_drain_timeout(client, start, tmp_path):
+    client.enqueue("q")
+    with start(*PGQ, "app:LATER", "--until-idle") as process:
+        assert ending(process)[0] == 0
+    assert (tmp_path / "finished").exists()
+
+
+@pytest.mark.slow
+def test_a_child_runs_its_exit_handlers_despite_threads(client, start, tmp_path):
+    client.enqueue_many("q", ["threads", "task"])
+    with start(*PGQ, "app:HANDLERS", "--processes=1", "--until-idle") as process:
+        assert ending(process)[0] == 0
+    assert len(list(tmp_path.glob("exited-*"))) == 2
+
+
+@pytest.mark.slow
+def test_an_exit_handler_that_does_not_return_is_interrupted(client, start, tmp_path):
+    (tmp_path / "app.py").write_text(APP + "atexit.register(time.sleep, 600)")
+    client.enqueue("q", "threads")
+    with start(*PGQ, "app:HANDLERS", "--until-idle", "--drain-timeout=0s") as process:
+        assert ending(process)[0] == 0
+    assert "interrupting an exit handler" in (tmp_path / "log").read_text()
+
+
+ORPHANS = """
+import ctypes, multiprocessing, os, subprocess, time
+from pgq_sql import Client, Worker
+from pgq_sql.worker._runtime import _orphans
+
+def exists(pid):
+    return os.path.exists(f"/proc/{pid}")
+
+def crash(job):
+    print(subprocess.Popen(["sleep", "600"]).pid)
+    os._exit(1)
+
+def leave_orphan(job=None):
+    pid = int(subprocess.check_output("sleep 600 > /dev/null & echo $!", shell=True))
+    os.kill(pid, 9)
+    while exists(pid):
+        time.sleep(0.01)
+
+if __name__ == "__main__":
+    PR_SET_CHILD_SUBREAPER = 36
+    assert ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0
+    _orphans.INTERVAL = 0.05
+    with Client(os.environ["PGQ_DSN"]) as client:
+        client.enqueue("q")
+        assert Worker(client, {"q": leave_orphan}).run(until_idle=True).acked == 1
+
+        own = subprocess.Popen("exit 3", shell=True)
+        other = multiprocessing.get_context("fork").Process(target=os._exit, args=[4])
+        other.start()
+        for pid in own.pid, other.pid:
+            os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
+        leave_orphan()
+        other.join()
+        assert (own.wait(), other.exitcode) == (3, 4)
+
+        _orphans.INTERVAL = 600
+        client.enqueue("q")
+        assert Worker(client, {"q": crash}, processes=1).run(until_idle=True).dead == 1
+        assert not _orphans._any_ended()
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="subreapers are a feature of Linux")
+def test_a_subreaper_collects_only_orphans(start, tmp_path):
+    (tmp_path / "orphans.py").write_text(ORPHANS)
+    with start("orphans.py") as process:
+        status, text = ending(process)
+    assert status == 0, text
