@@ -202,7 +202,9 @@ class _Node(TracebackException):
             else:
                 omitted = sum(frame.repeats + 1 for frame in frames)
                 lines.append(f"  [{_count(omitted, 'frame')} omitted]\n")
-        self.stack = _Stack(lines if detail.markers else [MARKERS.sub("", one) for one in lines])
+        if not detail.markers:
+            lines = [MARKERS.sub("", one) for one in lines]
+        self.stack = _Stack(lines)
 
     def format_exception_only(self, **_: object) -> Any:
         limit = self._characters
