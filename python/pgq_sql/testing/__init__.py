@@ -14,15 +14,19 @@ nothing until a test requests one of its fixtures:
 """
 
 from ._asserts import assert_enqueued, assert_not_enqueued, enqueued
-from ._drain import Drained, Run, Runaway, async_drain, drain
+from ._drain import Drained, async_drain, async_drain_on_wait, drain, drain_on_wait
+from ._inline import Run, Runaway, Stalled
 
 __all__ = [
     "Drained",
     "Run",
     "Runaway",
+    "Stalled",
     "assert_enqueued",
     "assert_not_enqueued",
     "async_drain",
+    "async_drain_on_wait",
     "drain",
+    "drain_on_wait",
     "enqueued",
 ]

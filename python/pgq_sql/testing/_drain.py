@@ -3,76 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
-import logging
-import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, closing, nullcontext
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, closing, contextmanager, nullcontext
 from dataclasses import dataclass
+from typing import Any
 
 from ..client import AsyncClient, Client
-from ..models import Job
-from ..worker import (
-    AbandonLease,
-    AsyncHandlers,
-    AsyncWorker,
-    DeadLetter,
-    Handlers,
-    Retry,
-    Snooze,
-    Worker,
-)
-from ..worker._internal import (
-    AnyConsumer,
-    CallTimeout,
-    ClaimRequest,
-    DatabaseAccess,
-    HeldJob,
-    Leases,
-    RoundTrip,
-    Settlement,
-    Settler,
-    StartContext,
-    TaskRegistry,
-    Watchdog,
-    batch_of,
-    call_async_handler,
-    call_handler,
-    is_pattern,
-    job_factory,
-    log_outcome,
-    outcome,
-)
-from ._asserts import every_job
-
-log = logging.getLogger("pgq_sql.testing")
-
-MAX_RUNS = 1000
-"""The number of runs after which a drain without a limit raises Runaway."""
-
-CLOSE_TIMEOUT = 5.0
-
-
-class Runaway(AssertionError):
-    """The queues never became empty, probably because a handler keeps enqueuing or snoozing."""
-
-
-@dataclass(frozen=True, slots=True)
-class Run:
-    """One run of one job."""
-
-    job: Job
-    """The job as passed to the handler."""
-    outcome: str
-    """One of acked, retried, dead, released and lost; see `Drained`."""
-    error: str | None = None
-    """The error text stored with the job, or None if the job was acked or lost."""
-    exception: BaseException | None = None
-    """The exception that the handler raised, including `Retry`, `DeadLetter` and `Snooze`."""
-
-    def __str__(self) -> str:
-        line = f"job {self.job.job_id} in queue {self.job.queue}, attempt {self.job.attempt}: "
-        return line + self.outcome + (f": {self.error.partition(chr(10))[0]}" if self.error else "")
+from ..client._internal import default_wait_hooks
+from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
+from ..worker._internal import TaskRegistry, containing_exits
+from ._calls import Calls, RunOnWait
+from ._inline import InlineWorker, Run
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -135,27 +76,14 @@ def drain(
     Exceptions that do not derive from `Exception`, such as KeyboardInterrupt and pytest's outcomes,
     always propagate.
 
+    While a handler waits for another job's result, ready jobs run as in `drain_on_wait`.
+
     `handlers` may be a `Tasks` object, whose tasks enqueue through `client` during the drain.
     """
-    if isinstance(handlers, TaskRegistry):
-        with nullcontext() if handlers._uses(client) else handlers.bind(client):
-            return drain(
-                client,
-                handlers._handlers(is_async=False),
-                limit=limit,
-                with_scheduled=with_scheduled,
-                reraise=reraise,
-            )
-    # This worker never runs. It validates the arguments and provides the label for the claims.
-    worker = Worker(client, handlers)
-    with closing(_InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
-        while (job := inline.claim()) is not None:
-            call = _Call()
-            (settlement,) = inline.context.copy().run(
-                call_handler, inline.consumers[job.queue], batch_of([job]), lambda: None, call.run
-            )
-            inline.finish(settlement, call.raised)
-        return Drained(tuple(inline.runs))
+    with _calls(client, handlers, limit, with_scheduled, reraise) as calls:
+        while calls.run_next():
+            pass
+        return Drained(tuple(calls.worker.runs))
 
 
 async def async_drain(
@@ -170,169 +98,83 @@ async def async_drain(
 
     The database calls between handlers block the event loop.
     """
-    if isinstance(handlers, TaskRegistry):
-        with nullcontext() if handlers._uses(client) else handlers.bind(client):
-            return await async_drain(
-                client,
-                handlers._handlers(is_async=True),
-                limit=limit,
-                with_scheduled=with_scheduled,
-                reraise=reraise,
-            )
-    worker = AsyncWorker(client, handlers)
-    with ExitStack() as stack:
-        stack.enter_context(worker._client)
-        # Connect while the event loop is free to run the callbacks of a pool.
-        await asyncio.to_thread(worker._client.check)
-        inline = _InlineWorker(worker, client, limit, with_scheduled, reraise)
-        stack.callback(inline.close)
-        while (job := inline.claim()) is not None:
-            call, consumer = _Call(), inline.consumers[job.queue]
-            calling = call_async_handler(
-                consumer, batch_of([job]), lambda: None, lambda: False, call.run_async
-            )
-            (settlement,) = await asyncio.create_task(calling, context=inline.context.copy())
-            inline.finish(settlement, call.raised)
-        return Drained(tuple(inline.runs))
+    async with _async_calls(client, handlers, limit, with_scheduled, reraise) as calls:
+        while await calls.async_run_next():
+            pass
+        return Drained(tuple(calls.worker.runs))
 
 
-class _Call:
-    """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
+@contextmanager
+def drain_on_wait(
+    client: Client,
+    handlers: Handlers | TaskRegistry,
+    *,
+    with_scheduled: bool = False,
+    reraise: bool = False,
+) -> Iterator[list[Run]]:
+    """Within the block, a wait for a result runs ready jobs until the awaited job has ended.
 
-    raised: BaseException | None = None
-
-    def run(self, handler: Callable[[object], object], work: object) -> object:
-        try:
-            return handler(work)
-        except BaseException as error:
-            self.raised = error
-            raise
-
-    async def run_async(
-        self, handler: Callable[[object], object], work: object, returned: Callable[[], None]
-    ) -> object:
-        try:
-            result = handler(work)
-            return await result if inspect.isawaitable(result) else result
-        except BaseException as error:
-            self.raised = error
-            raise
-        finally:
-            returned()
+    This applies to `wait`, `result` and `async_result` in every thread. The context's value is the
+    list of the runs so far. A wait without a timeout raises `Stalled` after 10 seconds in which no
+    job could run. See `drain` for the arguments.
+    """
+    with _calls(client, handlers, None, with_scheduled, reraise) as calls, _on_every_wait(calls):
+        yield calls.worker.runs
 
 
-class _InlineWorker:
-    """Claims and settles one job at a time in the calling thread, using a worker's components."""
+@asynccontextmanager
+async def async_drain_on_wait(
+    client: AsyncClient,
+    handlers: AsyncHandlers | TaskRegistry,
+    *,
+    with_scheduled: bool = False,
+    reraise: bool = False,
+) -> AsyncIterator[list[Run]]:
+    """Like `drain_on_wait`, for coroutine handlers, which run in the current event loop."""
+    async with _async_calls(client, handlers, None, with_scheduled, reraise) as calls:
+        with _on_every_wait(calls):
+            yield calls.worker.runs
 
-    def __init__(
-        self,
-        worker: Worker | AsyncWorker,
-        transactions: Client | AsyncClient,
-        limit: int | None,
-        with_scheduled: bool,
-        reraise: bool,
-    ) -> None:
-        if limit is not None and limit < 0:
-            raise ValueError(f"limit must be at least 0, not {limit}")
-        self.runs: list[Run] = []
-        self.context = StartContext()
-        self._limit = limit
-        self._with_scheduled = with_scheduled
-        self._reraise = reraise
-        self._client = worker._client
-        self.consumers: Mapping[str, AnyConsumer] = worker._consumers
-        self._watchdog = Watchdog()
-        timings = worker._options.timings
-        call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
-        make_job = job_factory(transactions, call_timeout)
-        access = DatabaseAccess(self._client, call_timeout, timings, log)
-        self._round_trip = RoundTrip(access, worker.worker, make_job)
-        try:
-            self._round_trip.check(self.consumers)
-        except BaseException:
-            self._watchdog.close(CLOSE_TIMEOUT)
-            raise
-        # A handler may stop at a breakpoint for longer than its lease.
-        self._leases = Leases(access, self)
-        self._settler = Settler(access, self._leases)
 
-    def claim(self) -> HeldJob | None:
-        """Claim the next job to run, or return None if the drain is complete."""
-        while len(self.runs) != self._limit:
-            sent_at = time.monotonic()
-            request = self._claim_ready()
-            if request is None:
-                if self._with_scheduled and self._promote():
-                    continue
-                return None
-            (job,) = request.jobs
-            self._leases.add([job], sent_at)
-            if self._limit is None and len(self.runs) == MAX_RUNS:
-                self._settle(Settlement(job, "release"))
-                raise Runaway(
-                    f"job {job.job_id} in queue {job.queue} is still ready after {MAX_RUNS} runs"
-                )
-            failures = self._settler.take_unreadable(request, sent_at)
-            if not failures:
-                return job
-            self.finish(failures[0])
-        return None
+@contextmanager
+def _on_every_wait(calls: Calls) -> Iterator[None]:
+    default_wait_hooks.append(hook := RunOnWait(calls))
+    try:
+        yield
+    finally:
+        default_wait_hooks.remove(hook)
 
-    def finish(self, settlement: Settlement, raised: BaseException | None = None) -> None:
-        """Settle a job, record the run, and raise the handler's exception if it must propagate."""
-        outcome = self._settle(settlement)
-        error = None if outcome in {"acked", "lost"} else settlement.error
-        self.runs.append(Run(settlement.job, outcome, error, raised))
-        if raised is None or isinstance(raised, Retry | DeadLetter | Snooze | AbandonLease):
-            return
-        if self._reraise or not isinstance(raised, Exception):
-            raise raised
 
-    def close(self) -> None:
-        """Stop the lease and watchdog threads."""
-        self._leases.close(CLOSE_TIMEOUT)
-        self._watchdog.close(CLOSE_TIMEOUT)
+@contextmanager
+def _bound(client: Client | AsyncClient, handlers: object, is_async: bool) -> Iterator[Any]:
+    """Yield the handlers. If they are tasks, these enqueue through `client` within the block."""
+    if not isinstance(handlers, TaskRegistry):
+        yield handlers
+        return
+    with nullcontext() if handlers._uses(client) else handlers.bind(client):
+        yield handlers._handlers(is_async)
 
-    def lost(self, jobs: Sequence[HeldJob]) -> None:
-        """Set `job.lost`. The outcome is recorded when the job is settled."""
-        for job in jobs:
-            job.lost.set()
 
-    expired = overdue = lost
+@contextmanager
+def _calls(
+    client: Client, handlers: object, limit: int | None, with_scheduled: bool, reraise: bool
+) -> Iterator[Calls]:
+    with _bound(client, handlers, is_async=False) as mapping:
+        # This worker never runs. It validates the arguments and provides the label for the claims.
+        worker = Worker(client, mapping)
+        with closing(InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
+            yield Calls(inline, None)
 
-    def _queues(self) -> Iterator[str]:
-        """Yield each named queue and each queue that matches a pattern."""
-        for key in self.consumers:
-            names = [key]
-            if is_pattern(key):
-                names = [one.queue for one in self._client.poll_queues(names)]
-            yield from names
 
-    def _claim_ready(self) -> ClaimRequest | None:
-        """Claim one job from the first queue that has a ready job."""
-        for queue in self._queues():
-            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=False)
-            self._round_trip.run([], [request])
-            if request.jobs:
-                return request
-        return None
-
-    def _promote(self) -> bool:
-        """Promote the scheduled job that is due next, and return whether there was one."""
-        waiting = [
-            job
-            for queue in self._queues()
-            for job in every_job(self._client, queue=queue, state="scheduled")
-        ]
-        waiting.sort(key=lambda job: (job.run_at, job.job_id))
-        return any(self._client.promote(job.job_id) in {"promoted", "ready"} for job in waiting)
-
-    def _settle(self, settlement: Settlement) -> str:
-        if self._leases.is_overdue(settlement.job):
-            settlement.verb = "abandon"
-        self._settler.drop_invalid_result(settlement)
-        pending = self._settler.begin([settlement])
-        self._round_trip.run(pending, [])
-        self._settler.complete(pending)
-        log_outcome(settlement, result := outcome(settlement))
-        return result
+@asynccontextmanager
+async def _async_calls(
+    client: AsyncClient, handlers: object, limit: int | None, with_scheduled: bool, reraise: bool
+) -> AsyncIterator[Calls]:
+    loop = asyncio.get_running_loop()
+    with _bound(client, handlers, is_async=True) as mapping, containing_exits(loop):
+        worker = AsyncWorker(client, mapping)
+        with worker._client:
+            # Connect while the event loop is free to run the callbacks of a pool.
+            await asyncio.to_thread(worker._client.check)
+            with closing(InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
+                yield Calls(inline, loop)

@@ -29,7 +29,8 @@ from ._handlers._settlements import Settlement, outcome
 from ._options import Options
 from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread
-from ._runners._loops import run_resuming, run_until_done
+from ._runners._loops import TaskExit, containing_exits, run_resuming, run_until_done
+from ._runners._waits import current_call
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
 from ._runtime._exit import event_loop, limit_exit

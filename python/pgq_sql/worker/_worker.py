@@ -268,7 +268,7 @@ class Worker(_Worker):
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later.
         """
-        with exit_as_error(), handle_signals(self._on_signal) if signals else nullcontext():
+        with exit_as_error(signals), handle_signals(self._on_signal) if signals else nullcontext():
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
             transactions = for_handlers(client, self._options.concurrency, self.worker)
@@ -338,7 +338,7 @@ class AsyncWorker(_Worker):
                 tasks.interrupt()
 
         with (
-            exit_as_error(),
+            exit_as_error(signals),
             containing_exits(asyncio.get_running_loop()),
             handle_signals(on_signal) if signals else nullcontext(),
         ):

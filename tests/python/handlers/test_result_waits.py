@@ -26,6 +26,27 @@ async def async_wait_for(job, job_id):
         return await client.wait(job_id, WAIT_TIMEOUT)
 
 
+def count_down(job, value):
+    """Enqueues a job like this one with a lower value, and waits for its result."""
+    if not value:
+        return 0
+    with Client() as client:
+        return 1 + client.wait(enqueue_next(client, job, value))
+
+
+async def async_count_down(job, value):
+    if not value:
+        return 0
+    with Client() as client:
+        job_id = enqueue_next(client, job, value)
+    async with AsyncClient() as client:
+        return 1 + await client.wait(job_id)
+
+
+def enqueue_next(client, job, value):
+    return client.enqueue(QUEUE, job.payload | {"value": value - 1}, headers=job.headers).job_id
+
+
 @pytest.fixture
 def awaited(client, monkeypatch):
     """The id of a job that no worker runs."""
@@ -56,7 +77,11 @@ def finishing_after_warning(client, caplog):
         finished.result()
 
 
-@pytest.mark.parametrize("mode", [one for one in MODES if not one.is_drain], ids=str)
+# Each kind of child runs once, because it takes a second to start.
+WORKERS = [m for m in MODES if not m.is_drain and not (m.in_child and m.typed == m.is_async)]
+
+
+@pytest.mark.parametrize("mode", WORKERS, ids=str)
 def test_all_slots(mode, client, awaited, caplog):
     job_id = mode.enqueue(client, async_wait_for if mode.is_async else wait_for, awaited)
     with finishing_after_warning(client, caplog):
@@ -65,6 +90,15 @@ def test_all_slots(mode, client, awaited, caplog):
     assert "in all slots (1) are waiting" in warning
     assert "child jobs" in warning
     assert client.wait(job_id, 0) == 42
+
+
+@pytest.mark.parametrize("mode", [one for one in MODES if one.is_drain], ids=str)
+def test_a_drain_runs_the_awaited_jobs(mode, client):
+    # A synchronous handler of an AsyncWorker would block its loop.
+    functions = [async_count_down] + [count_down] * (mode.typed or not mode.is_async)
+    jobs = [mode.enqueue(client, function, 2) for function in functions]
+    assert mode.run(client).acked == 3 * len(jobs)
+    assert [client.wait(job_id, 0) for job_id in jobs] == [2] * len(jobs)
 
 
 def test_a_queues_limit(client, awaited, caplog):

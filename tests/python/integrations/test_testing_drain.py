@@ -17,7 +17,7 @@ from pgq_sql import (
     Snooze,
     Worker,
 )
-from pgq_sql.testing import Drained, Runaway, _drain, async_drain, drain
+from pgq_sql.testing import Drained, Runaway, _inline, async_drain, drain
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Record, states, steal
 
@@ -162,7 +162,7 @@ class TestDrain:
             drain(client, {"q": Record()}, limit=-1)
 
     def test_runaway(self, client, conn, monkeypatch):
-        monkeypatch.setattr(_drain, "MAX_RUNS", 3)
+        monkeypatch.setattr(_inline, "MAX_RUNS", 3)
         client.enqueue_many("q", [1, 2, 3])
         assert drain(client, {"q": Record()}).acked == 3
         client.enqueue("q")

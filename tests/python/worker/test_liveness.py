@@ -94,6 +94,17 @@ def test_loads_stops_the_worker(client, database):
         assert_stops(Worker(custom, {"q": lambda _: None}), "the worker was ended by SystemExit")
 
 
+def test_an_interrupt_is_an_error_while_the_worker_handles_signals(client, database):
+    def loads(text):
+        if "bad" in text:
+            raise KeyboardInterrupt
+        return json.loads(text)
+
+    client.enqueue("q", "bad")
+    with Client(database, loads=loads) as custom, pytest.raises(InvalidState, match="Interrupt"):
+        Worker(custom, {"q": lambda _: None}).run(signals=True)
+
+
 def test_the_applications_signal_handler_can_exit(client):
     client.enqueue("q", {})
     worker = Worker(client, {"q": lambda _: signal.raise_signal(signal.SIGUSR1)})
@@ -137,7 +148,7 @@ def test_the_command_resumes_its_loop(client, database, caplog):
     client.create_queue("other")
     for queue in ("q", "other"):
         client.enqueue(queue, {})
-    pgq(database, "worker", f"{__name__}:HANDLERS", "--until-idle")
+    pgq(database, "worker", f"{__name__}:HANDLERS", "--until-idle", "--concurrency=1")
     assert client.claim("q", "test") == client.claim("other", "test") == []
     assert sorted(messages(caplog.records, logging.ERROR)) == [
         "an asyncio task or callback raised SystemExit; the worker continues",

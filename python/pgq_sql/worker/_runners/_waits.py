@@ -10,7 +10,7 @@ from ...client._internal import running_loop, wait_hook
 from .._handlers._context import StartContext
 
 current_call: ContextVar[Any] = ContextVar("pgq_sql.call")
-"""Identifies the call in a worker's handler, and in the tasks and callbacks that it creates."""
+"""Identifies the call in a handler, and in the tasks and callbacks that it creates."""
 
 Report = Callable[[Any, bool], None]
 """Receives the `current_call` that waits, and whether its wait blocks an event loop."""

@@ -55,12 +55,15 @@ def log_failure(failure: Exception) -> None:
 
 
 @contextmanager
-def exit_as_error() -> Iterator[None]:
-    """Replace SystemExit, whose status may be 0, unless a signal handler may have raised it."""
+def exit_as_error(handles_signals: bool) -> Iterator[None]:
+    """Replace SystemExit and KeyboardInterrupt, unless a signal handler may have raised them.
+
+    Either can end a program without a message, and SystemExit with status 0.
+    """
     try:
         yield
-    except SystemExit as error:
-        if _application_handles_signals():
+    except (SystemExit, KeyboardInterrupt) as error:
+        if _application_handles_signals() if isinstance(error, SystemExit) else not handles_signals:
             raise
         failure = ended_by("the worker", error)
         log_failure(failure)

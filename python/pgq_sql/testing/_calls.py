@@ -1,0 +1,164 @@
+"""Calls the handlers of a drain, also on behalf of code that waits for a job's result."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import math
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextvars import Context
+
+from ..client._internal import running_loop, wait_hook
+from ..worker._internal import (
+    HeldJob,
+    StartContext,
+    batch_of,
+    call_async_handler,
+    call_handler,
+    current_call,
+)
+from ._inline import InlineWorker, Stalled
+
+STALL_AFTER = 10.0
+"""Seconds for which a wait goes on while no job runs, in case another worker takes its job."""
+MAX_POLL_GAP = 2.0
+"""Seconds without a poll after which a handler no longer counts as waiting."""
+MAX_DEPTH = 16
+"""The number of nested handlers in one thread, which keeps them within the recursion limit."""
+
+Outer = tuple[int, ...]
+"""The ids of the jobs whose handlers wait while a handler runs, from the outermost one."""
+
+
+class Calls:
+    """Runs ready jobs. Coroutine handlers run in `loop`, which is None for synchronous ones."""
+
+    def __init__(self, worker: InlineWorker, loop: asyncio.AbstractEventLoop | None) -> None:
+        self.worker = worker
+        self.loop = loop
+        self.polled_at: dict[int, float] = {}
+        """The monotonic time at which each job's handler last polled for a result."""
+        self._context = StartContext()
+
+    def run_next(self, outer: Outer = ()) -> bool:
+        """Run one job in this thread, and return whether one was ready."""
+        if (job := self.worker.claim()) is None:
+            return False
+        call, consumer = _Call(), self.worker.consumers[job.queue]
+        (settlement,) = self._context_for(job, outer).run(
+            call_handler, consumer, batch_of([job]), lambda: None, call.run
+        )
+        self.worker.finish(settlement, call.raised)
+        return True
+
+    async def async_run_next(self, outer: Outer = ()) -> bool:
+        """Like `run_next`, for a coroutine handler."""
+        if (job := self.worker.claim()) is None:
+            return False
+        call, consumer = _Call(), self.worker.consumers[job.queue]
+        calling = call_async_handler(
+            consumer, batch_of([job]), lambda: None, lambda: False, call.run_async
+        )
+        (settlement,) = await asyncio.create_task(calling, context=self._context_for(job, outer))
+        self.worker.finish(settlement, call.raised)
+        return True
+
+    def run_next_elsewhere(self, outer: Outer) -> Future[bool]:
+        """Run one job in the handlers' event loop or, if they have none, in a new thread."""
+        if self.loop is not None:
+            return asyncio.run_coroutine_threadsafe(self.async_run_next(outer), self.loop)
+        # Nested waits would use up the threads of a shared executor.
+        executor = ThreadPoolExecutor(1, "pgq-drain")
+        future = executor.submit(self.run_next, outer)
+        executor.shutdown(wait=False)
+        return future
+
+    def _context_for(self, job: HeldJob, outer: Outer) -> Context:
+        context = self._context.copy()
+        context.run(current_call.set, job.key)
+        context.run(wait_hook.set, RunOnWait(self, (*outer, job.job_id)))
+        return context
+
+
+class RunOnWait:
+    """The `WaitHook` that runs one ready job after each poll."""
+
+    def __init__(self, calls: Calls, outer: Outer = ()) -> None:
+        self._calls = calls
+        self._outer = outer
+        self._idle_since: dict[int, float] = {}
+
+    def polled(self, job_id: int, has_timeout: bool) -> bool:
+        calls, outer = self._calls, self._outer
+        if calls.worker.closed:
+            return False
+        if calls.loop is not None and calls.loop is running_loop():
+            reason = "the wait blocks the handlers' event loop; await the asyncio version instead"
+            return self._check_progress(job_id, has_timeout, False, reason)
+        if calls.loop is None and (len(outer) + 1) % MAX_DEPTH:
+            ran = calls.run_next(outer)
+        else:
+            ran = calls.run_next_elsewhere(outer).result()
+        return self._check_progress(job_id, has_timeout, ran)
+
+    async def async_polled(self, job_id: int, has_timeout: bool) -> bool:
+        calls = self._calls
+        if calls.worker.closed:
+            return False
+        if calls.loop is running_loop():
+            ran = await calls.async_run_next(self._outer)
+        else:
+            ran = await asyncio.wrap_future(calls.run_next_elsewhere(self._outer))
+        return self._check_progress(job_id, has_timeout, ran)
+
+    def _check_progress(self, job_id: int, has_timeout: bool, ran: bool, reason: str = "") -> bool:
+        """Return `ran`, or raise `Stalled` if nothing has run for too long."""
+        now, worker, polled_at = time.monotonic(), self._calls.worker, self._calls.polled_at
+        polled_at.update(dict.fromkeys(self._outer, now))
+        running = worker.running.copy()
+        busy = any(now - polled_at.get(one, -math.inf) > MAX_POLL_GAP for one in running)
+        if ran or has_timeout or (busy and not reason):
+            self._idle_since.clear()
+            return ran
+        if now - self._idle_since.setdefault(job_id, now) < STALL_AFTER:
+            return False
+        self._idle_since.pop(job_id, None)
+        job = worker.client.get_job(job_id)
+        if job_id in running:
+            reason = reason or "its own handler is waiting; use child jobs instead of waits"
+        elif job is None or job.state in ("running", "done", "dead", "cancelled"):
+            return False  # another worker has it
+        elif not reason:
+            reason = f"it is {job.state} in queue {job.queue}; " + (
+                "pass with_scheduled=True to run it early"
+                if job.state == "scheduled"
+                else "check the drain's handlers and limit, and that the queue is not paused"
+            )
+        raise Stalled(f"the wait for job {job_id} cannot end: {reason}")
+
+
+class _Call:
+    """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
+
+    raised: BaseException | None = None
+
+    def run(self, handler: Callable[[object], object], work: object) -> object:
+        try:
+            return handler(work)
+        except BaseException as error:
+            self.raised = error
+            raise
+
+    async def run_async(
+        self, handler: Callable[[object], object], work: object, returned: Callable[[], None]
+    ) -> object:
+        try:
+            result = handler(work)
+            return await result if inspect.isawaitable(result) else result
+        except BaseException as error:
+            self.raised = error
+            raise
+        finally:
+            returned()

@@ -1,0 +1,205 @@
+"""Claims and settles the jobs of a drain as a worker would."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from ..client import AsyncClient, Client
+from ..models import Job
+from ..worker import (
+    AbandonLease,
+    AsyncWorker,
+    DeadLetter,
+    Retry,
+    Snooze,
+    Worker,
+)
+from ..worker._internal import (
+    AnyConsumer,
+    CallTimeout,
+    ClaimRequest,
+    DatabaseAccess,
+    HeldJob,
+    Leases,
+    RoundTrip,
+    Settlement,
+    Settler,
+    TaskExit,
+    Watchdog,
+    is_pattern,
+    job_factory,
+    log_outcome,
+    outcome,
+)
+from ._asserts import every_job
+
+log = logging.getLogger("pgq_sql.testing")
+
+MAX_RUNS = 1000
+"""The number of runs after which a drain without a limit raises Runaway."""
+
+CLOSE_TIMEOUT = 5.0
+
+
+class Runaway(AssertionError):
+    """The queues never became empty, probably because a handler keeps enqueuing or snoozing."""
+
+
+class Stalled(AssertionError):
+    """A wait without a timeout cannot end, because the drain cannot run the awaited job."""
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """One run of one job."""
+
+    job: Job
+    """The job as passed to the handler."""
+    outcome: str
+    """One of acked, retried, dead, released and lost; see `Drained`."""
+    error: str | None = None
+    """The error text stored with the job, or None if the job was acked or lost."""
+    exception: BaseException | None = None
+    """The exception that the handler raised, including `Retry`, `DeadLetter` and `Snooze`."""
+
+    def __str__(self) -> str:
+        line = f"job {self.job.job_id} in queue {self.job.queue}, attempt {self.job.attempt}: "
+        return line + self.outcome + (f": {self.error.partition(chr(10))[0]}" if self.error else "")
+
+
+class InlineWorker:
+    """Claims and settles one job at a time, using a worker's components. Any thread can call it."""
+
+    def __init__(
+        self,
+        worker: Worker | AsyncWorker,
+        transactions: Client | AsyncClient,
+        limit: int | None,
+        with_scheduled: bool,
+        reraise: bool,
+    ) -> None:
+        if limit is not None and limit < 0:
+            raise ValueError(f"limit must be at least 0, not {limit}")
+        self.runs: list[Run] = []
+        self.running: set[int] = set()
+        """The ids of the claimed jobs. There are several while a handler waits for a result."""
+        self.closed = False
+        self._lock = threading.RLock()
+        self._limit = limit
+        self._with_scheduled = with_scheduled
+        self._reraise = reraise
+        self.client = worker._client
+        self.consumers: Mapping[str, AnyConsumer] = worker._consumers
+        self._watchdog = Watchdog()
+        timings = worker._options.timings
+        call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
+        make_job = job_factory(transactions, call_timeout)
+        access = DatabaseAccess(self.client, call_timeout, timings, log)
+        self._round_trip = RoundTrip(access, worker.worker, make_job)
+        try:
+            self._round_trip.check(self.consumers)
+        except BaseException:
+            self._watchdog.close(CLOSE_TIMEOUT)
+            raise
+        # A handler may stop at a breakpoint for longer than its lease.
+        self._leases = Leases(access, self)
+        self._settler = Settler(access, self._leases)
+
+    def claim(self) -> HeldJob | None:
+        """Claim the next job to run, or return None if the drain is complete."""
+        with self._lock:
+            return None if self.closed else self._claim()
+
+    def _claim(self) -> HeldJob | None:
+        while (started := len(self.runs) + len(self.running)) != self._limit:
+            sent_at = time.monotonic()
+            request = self._claim_ready()
+            if request is None:
+                if self._with_scheduled and self._promote():
+                    continue
+                return None
+            (job,) = request.jobs
+            self._leases.add([job], sent_at)
+            if self._limit is None and started == MAX_RUNS:
+                self._settle(Settlement(job, "release"))
+                raise Runaway(
+                    f"job {job.job_id} in queue {job.queue} is still ready after {MAX_RUNS} runs"
+                )
+            failures = self._settler.take_unreadable(request, sent_at)
+            if not failures:
+                self.running.add(job.job_id)
+                return job
+            self.finish(failures[0])
+        return None
+
+    def finish(self, settlement: Settlement, raised: BaseException | None = None) -> None:
+        """Settle a job, record the run, and raise the handler's exception if it must propagate."""
+        if isinstance(raised, TaskExit):
+            raised = raised.__cause__
+        with self._lock:
+            self.running.discard(settlement.job.job_id)
+            outcome = self._settle(settlement)
+            error = None if outcome in {"acked", "lost"} else settlement.error
+            self.runs.append(Run(settlement.job, outcome, error, raised))
+        if raised is None or isinstance(raised, Retry | DeadLetter | Snooze | AbandonLease):
+            return
+        if (
+            self._reraise
+            or isinstance(raised, Runaway | Stalled)
+            or not isinstance(raised, Exception)
+        ):
+            raise raised
+
+    def close(self) -> None:
+        """Stop the lease and watchdog threads."""
+        self.closed = True
+        self._leases.close(CLOSE_TIMEOUT)
+        self._watchdog.close(CLOSE_TIMEOUT)
+
+    def lost(self, jobs: Sequence[HeldJob]) -> None:
+        """Set `job.lost`. The outcome is recorded when the job is settled."""
+        for job in jobs:
+            job.lost.set()
+
+    expired = overdue = lost
+
+    def _queues(self) -> Iterator[str]:
+        """Yield each named queue and each queue that matches a pattern."""
+        for key in self.consumers:
+            names = [key]
+            if is_pattern(key):
+                names = [one.queue for one in self.client.poll_queues(names)]
+            yield from names
+
+    def _claim_ready(self) -> ClaimRequest | None:
+        """Claim one job from the first queue that has a ready job."""
+        for queue in self._queues():
+            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=False)
+            self._round_trip.run([], [request])
+            if request.jobs:
+                return request
+        return None
+
+    def _promote(self) -> bool:
+        """Promote the scheduled job that is due next, and return whether there was one."""
+        waiting = [
+            job
+            for queue in self._queues()
+            for job in every_job(self.client, queue=queue, state="scheduled")
+        ]
+        waiting.sort(key=lambda job: (job.run_at, job.job_id))
+        return any(self.client.promote(job.job_id) in {"promoted", "ready"} for job in waiting)
+
+    def _settle(self, settlement: Settlement) -> str:
+        if self._leases.is_overdue(settlement.job):
+            settlement.verb = "abandon"
+        self._settler.drop_invalid_result(settlement)
+        pending = self._settler.begin([settlement])
+        self._round_trip.run(pending, [])
+        self._settler.complete(pending)
+        log_outcome(settlement, result := outcome(settlement))
+        return result
