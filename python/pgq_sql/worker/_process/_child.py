@@ -36,7 +36,7 @@ from .._handlers._error_text import error_text
 from .._handlers._held_job import Lost, TransactionState
 from .._handlers._invoke import call_handler
 from .._handlers._jobs import batch_of, job_factory
-from .._handlers._outcome_log import log_failures
+from .._handlers._outcome_log import ended_by, log_failures
 from .._handlers._settlements import Settlement, from_unreadable
 from .._runners._loops import run_resuming
 from .._runners._waits import current_call, reporting_waits
@@ -235,8 +235,10 @@ def _decode(client: Client | AsyncClient, value: object) -> object:
         return value
     try:
         return (database_of(client).loads or json.loads)(value.text)
-    except BaseException as error:
+    except Exception as error:
         return Unreadable(value.text, error)
+    except BaseException as error:
+        return Unreadable(value.text, ended_by("the client's loads", error))
 
 
 def _encode_result(client: Client | AsyncClient, settlement: Settlement) -> Encoded | None:
