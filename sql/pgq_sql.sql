@@ -1156,6 +1156,49 @@ comment on table schedule_option is 'Job options of schedules. Written by schedu
 comment on column schedule_option.schedule is 'Name of the schedule.';
 comment on column schedule_option.options is 'The `options` that each tick passes to enqueue.';
 
+-- schedule_declaration: the lists of schedules that applications have declared. A list that is here
+-- and has been replaced identifies a worker that runs older code.
+create table schedule_declaration (
+  application text collate "C" not null,
+  digest bytea not null,
+  queues text[] collate "C",
+  schedules text[] collate "C" not null,
+  replaced_at timestamptz,
+  refused_at timestamptz,
+  primary key (application, digest)
+);
+
+comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
+comment on column schedule_declaration.application is 'Name of the application.';
+comment on column schedule_declaration.digest is 'Hash of the definitions and the queues.';
+comment on column schedule_declaration.queues is 'Queues of the application; null if not given.';
+comment on column schedule_declaration.schedules is 'Names of the schedules.';
+comment on column schedule_declaration.replaced_at is
+  'When another list replaced this one; null while it is in force.';
+comment on column schedule_declaration.refused_at is
+  'When this list was last declared without effect; null while it is in force.';
+
+-- schedule_owner: the application that last declared each schedule. A schedule that has no row
+-- here, or a different changed_at, was written by a direct call of schedule.
+create table schedule_owner (
+  schedule text collate "C" primary key,
+  application text collate "C" not null,
+  queues text[] collate "C",
+  digest bytea not null,
+  state text not null check (state in ('declared', 'undeclared', 'pruned')),
+  changed_at timestamptz not null
+);
+
+comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
+comment on column schedule_owner.schedule is 'Name of the schedule.';
+comment on column schedule_owner.application is 'Name of the application.';
+comment on column schedule_owner.queues is 'Queues of the application; null if not given.';
+comment on column schedule_owner.digest is 'Hash of the declared definition.';
+comment on column schedule_owner.state is
+  'declared, undeclared if the application no longer lists the schedule, or pruned.';
+comment on column schedule_owner.changed_at is
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+
 -- queue_option: the settings that are given in `options` of create_queue and alter_queue.
 --
 -- Unlike the settings in table queue, they have no versions and apply to existing jobs.
@@ -2158,6 +2201,7 @@ as $$
       ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
       ('publish', 'function', '{producer}', '0001', 'custom'),
       ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
       ('unschedule', 'function', '{admin}', '0001', 'custom'),
       ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
       ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
@@ -2183,6 +2227,7 @@ as $$
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
@@ -11120,6 +11165,18 @@ $$;
 
 comment on function _forget_lost_jobs is 'Private: clears the last job of each schedule, if unlogged storage has lost it.';
 
+-- _json_digest: returns a hash of a JSON value.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _json_digest(value jsonb)
+returns bytea
+language sql
+stable
+return sha256(convert_to(value::text, getdatabaseencoding()));
+
+comment on function _json_digest is 'Private: returns a hash of a JSON value.';
+
 -- _latest_tick: returns the last tick at or before `until`. `tick` is any tick at or before it.
 --
 -- Locks:  none.
@@ -11205,6 +11262,18 @@ return coalesce(
 
 comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
 
+-- _rollout_period: returns the time for which a replaced list of schedules cannot return.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _rollout_period()
+returns interval
+language sql
+immutable
+return interval '1 hour';
+
+comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
+
 -- _schedule_findings: returns the findings of doctor about schedules.
 --
 -- Locks:  none.
@@ -11234,10 +11303,74 @@ begin
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    'Call unschedule, or start a worker with --prune-schedules.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
+      'call unschedule if the application no longer declares the schedule.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
 end
 $$;
 
 comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
+
+-- _schedule_from_json: calls schedule with the arguments in a JSON object.
+--
+-- Locks:  as schedule.
+-- Raises: as schedule; JQ005 for a key that is not an argument.
+create or replace function _schedule_from_json(definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  given record;
+  unknown text;
+begin
+  select * into given
+  from jsonb_to_record(definition) r (
+    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
+    misfire_window interval, overlap text, priority integer, max_attempts integer,
+    visibility_timeout interval, expires_in interval, retry_backoff text,
+    retry_factor double precision, retry_delay interval, retry_max_delay interval,
+    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
+  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005', detail = format('key "%s"', left(unknown, 200));
+  end if;
+  return schedule(
+    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
+    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
+    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
+end
+$$;
+
+comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
@@ -11252,6 +11385,152 @@ return coalesce(headers, '{}') || jsonb_build_object(
   'schedule', schedule, 'tick', to_jsonb(tick at time zone 'UTC') #>> '{}' || 'Z');
 
 comment on function _tick_headers is 'Private: adds the schedule name and the tick to a job''s headers.';
+
+-- declare_schedules: makes the schedules of an application match a list, unless the list is older.
+--
+-- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
+--         order, each before its row of schedule_owner.
+-- Raises: as schedule; 22023; 25001 above READ COMMITTED.
+-- Notes:  Code has no version that the database could compare, so the order of the lists is that of
+--         their arrival. A list that arrives again soon after it was replaced comes from a worker
+--         that the rollout has not reached. One that arrives later is a rollback.
+create or replace function declare_schedules(
+  application text,
+  schedules jsonb[],
+  queues text[] default null,
+  prune boolean default false,
+  force boolean default false
+)
+returns table (name text, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names text[];
+  digest bytea;
+  clock timestamptz;
+  replaced_at timestamptz;
+  refused boolean;
+  changed text[] := '{}';
+  item record;
+begin
+  perform _check_caller('declare_schedules');
+  perform _require_read_committed('declare_schedules');
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  names := array(select d ->> 'name' from unnest(schedules) d);
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+  digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
+    array(select q from unnest(queues) q order by q collate "C")));
+
+  lock table schedule_declaration in share row exclusive mode;
+  clock := _now();
+  select d.replaced_at into replaced_at
+  from schedule_declaration d
+  where d.application = application collate "C" and d.digest = digest;
+  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
+
+  for item in
+    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
+      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
+    from (
+      select (d ->> 'name') collate "C", d from unnest(schedules) d
+      union all
+      select o.schedule, null
+      from schedule_owner o
+      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+      where o.application = application collate "C"
+        and coalesce(o.queues && queues collate "C", true)
+        and o.state <> 'pruned'
+        and o.schedule <> all (names collate "C")
+    ) n (schedule, definition)
+    left join schedule_owner o on o.schedule = n.schedule
+    left join schedule s on s.name = n.schedule
+    order by n.schedule
+  loop
+    name := item.schedule;
+    if refused then
+      outcome := case when item.present and item.declared = _json_digest(item.definition)
+        then 'unchanged' else 'refused' end;
+    elsif item.definition is not null then
+      outcome := case
+        when not _schedule_from_json(item.definition) then 'unchanged'
+        when replaced_at is not null then 'reverted'
+        when not item.present then 'created'
+        when item.overwritten then 'overwritten'
+        else 'updated' end;
+      insert into schedule_owner
+      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
+      from schedule s where s.name = item.schedule
+      on conflict (schedule) do update
+      set (application, queues, digest, state, changed_at) = (
+        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+      where schedule_owner is distinct from excluded;
+    elsif prune then
+      -- A direct call may have replaced the schedule while this one waited for an earlier row.
+      delete from schedule s using schedule_owner o
+      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at;
+      continue when not found;
+      delete from schedule_option o where o.schedule = item.schedule;
+      update schedule_owner o set state = 'pruned', changed_at = clock
+      where o.schedule = item.schedule;
+      outcome := 'pruned';
+    else
+      update schedule_owner o set state = 'undeclared'
+      where o.schedule = item.schedule and o.state = 'declared';
+      outcome := 'undeclared';
+    end if;
+    if outcome not in ('unchanged', 'undeclared') then
+      changed := changed || name;
+    end if;
+    return next;
+  end loop;
+
+  if refused then
+    update schedule_declaration d set refused_at = clock
+    where d.application = application collate "C" and d.digest = digest and changed <> '{}';
+    return;
+  end if;
+  -- A list under another name is also replaced if one of its schedules has changed. The name of an
+  -- application may differ between two versions of its code.
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (application collate "C", digest)
+    and (d.schedules && changed collate "C"
+      or d.application = application collate "C"
+        and coalesce(d.queues && queues collate "C", true));
+  insert into schedule_declaration as d values (application, digest, queues, names)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+  delete from schedule_declaration d where d.replaced_at < clock - interval '30 days';
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
+end
+$$;
+
+comment on function declare_schedules is
+  'Creates or updates all schedules of an application, and finds those that it declared earlier '
+  'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
+  'Applications with the same name are distinct if both pass queues and have none in common. '
+  'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
+  'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
+  '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
+  'another replaced less than an hour ago changes nothing, and each schedule that differs is '
+  'refused. After that hour, or with force, the list applies and the outcome is reverted. '
+  'Errors: those of schedule; 25001 above READ COMMITTED.';
 
 -- next_runs: previews the run times of a cron expression or interval.
 --
@@ -11526,6 +11805,7 @@ begin
     return false;
   end if;
   delete from schedule_option o where o.schedule = unschedule.name collate "C";
+  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
   return true;
 end
 $$;
@@ -14526,6 +14806,27 @@ comment on function get_job_errors is
   'dead-letter queue, returns those of its dead letter, or of the job that replayed the dead '
   'letter. Errors: 22023.';
 
+-- get_progress: returns the progress of a job.
+--
+-- Locks:  none.
+-- Raises: as get_job.
+-- Notes:  A worker, which may not call get_job, needs this to continue an earlier attempt.
+create or replace function get_progress(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (select j.progress from get_job(job_id) j);
+end
+$$;
+
+comment on function get_progress is
+  'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
+  'attempt. Returns null if there is none or the job does not exist.';
+
 -- get_result: returns whether and how a job has ended.
 --
 -- Locks:  none.
@@ -16523,6 +16824,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])

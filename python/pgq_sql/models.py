@@ -219,6 +219,14 @@ class JobLink:
 
 
 @dataclass(frozen=True, slots=True)
+class DeclaredSchedule:
+    """What `declare_schedules` did with one schedule."""
+
+    name: str
+    outcome: str
+
+
+@dataclass(frozen=True, slots=True)
 class BlockedGroup:
     """A dead job that blocks its group."""
 

@@ -23,6 +23,8 @@ VALID = {
     "pattern": "'#'",
     "topic": "'a.b'",
     "name": "'s'",
+    "application": "'a'",
+    "schedules": """array['{"name": "s", "queue": "q", "cron": "@daily"}']::jsonb[]""",
     "external_id": "'e'",
     "dedup_key": "'k'",
     "group_key": "'g'",

@@ -113,6 +113,7 @@ as $$
       ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
       ('publish', 'function', '{producer}', '0001', 'custom'),
       ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
       ('unschedule', 'function', '{admin}', '0001', 'custom'),
       ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
       ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
@@ -138,6 +139,7 @@ as $$
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
@@ -217,6 +219,14 @@ as $$
 $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+create or replace function _json_digest(value jsonb)
+returns bytea
+language sql
+stable
+return sha256(convert_to(value::text, getdatabaseencoding()));
+
+comment on function _json_digest is 'Private: returns a hash of a JSON value.';
 
 create or replace function _maintain_queue(queue_id bigint)
 returns void
@@ -359,6 +369,14 @@ $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
 
+create or replace function _rollout_period()
+returns interval
+language sql
+immutable
+return interval '1 hour';
+
+comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
+
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -384,8 +402,68 @@ begin
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    'Call unschedule, or start a worker with --prune-schedules.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
+      'call unschedule if the application no longer declares the schedule.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
 end
 $$;
+
+create or replace function _schedule_from_json(definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  given record;
+  unknown text;
+begin
+  select * into given
+  from jsonb_to_record(definition) r (
+    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
+    misfire_window interval, overlap text, priority integer, max_attempts integer,
+    visibility_timeout interval, expires_in interval, retry_backoff text,
+    retry_factor double precision, retry_delay interval, retry_max_delay interval,
+    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
+  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005', detail = format('key "%s"', left(unknown, 200));
+  end if;
+  return schedule(
+    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
+    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
+    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
+end
+$$;
+
+comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
 create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
 returns bigint[]
@@ -440,6 +518,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])
@@ -615,6 +694,160 @@ begin
 end
 $$;
 
+create or replace function declare_schedules(
+  application text,
+  schedules jsonb[],
+  queues text[] default null,
+  prune boolean default false,
+  force boolean default false
+)
+returns table (name text, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names text[];
+  digest bytea;
+  clock timestamptz;
+  replaced_at timestamptz;
+  refused boolean;
+  changed text[] := '{}';
+  item record;
+begin
+  perform _check_caller('declare_schedules');
+  perform _require_read_committed('declare_schedules');
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  names := array(select d ->> 'name' from unnest(schedules) d);
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+  digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
+    array(select q from unnest(queues) q order by q collate "C")));
+
+  lock table schedule_declaration in share row exclusive mode;
+  clock := _now();
+  select d.replaced_at into replaced_at
+  from schedule_declaration d
+  where d.application = application collate "C" and d.digest = digest;
+  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
+
+  for item in
+    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
+      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
+    from (
+      select (d ->> 'name') collate "C", d from unnest(schedules) d
+      union all
+      select o.schedule, null
+      from schedule_owner o
+      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+      where o.application = application collate "C"
+        and coalesce(o.queues && queues collate "C", true)
+        and o.state <> 'pruned'
+        and o.schedule <> all (names collate "C")
+    ) n (schedule, definition)
+    left join schedule_owner o on o.schedule = n.schedule
+    left join schedule s on s.name = n.schedule
+    order by n.schedule
+  loop
+    name := item.schedule;
+    if refused then
+      outcome := case when item.present and item.declared = _json_digest(item.definition)
+        then 'unchanged' else 'refused' end;
+    elsif item.definition is not null then
+      outcome := case
+        when not _schedule_from_json(item.definition) then 'unchanged'
+        when replaced_at is not null then 'reverted'
+        when not item.present then 'created'
+        when item.overwritten then 'overwritten'
+        else 'updated' end;
+      insert into schedule_owner
+      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
+      from schedule s where s.name = item.schedule
+      on conflict (schedule) do update
+      set (application, queues, digest, state, changed_at) = (
+        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+      where schedule_owner is distinct from excluded;
+    elsif prune then
+      -- A direct call may have replaced the schedule while this one waited for an earlier row.
+      delete from schedule s using schedule_owner o
+      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at;
+      continue when not found;
+      delete from schedule_option o where o.schedule = item.schedule;
+      update schedule_owner o set state = 'pruned', changed_at = clock
+      where o.schedule = item.schedule;
+      outcome := 'pruned';
+    else
+      update schedule_owner o set state = 'undeclared'
+      where o.schedule = item.schedule and o.state = 'declared';
+      outcome := 'undeclared';
+    end if;
+    if outcome not in ('unchanged', 'undeclared') then
+      changed := changed || name;
+    end if;
+    return next;
+  end loop;
+
+  if refused then
+    update schedule_declaration d set refused_at = clock
+    where d.application = application collate "C" and d.digest = digest and changed <> '{}';
+    return;
+  end if;
+  -- A list under another name is also replaced if one of its schedules has changed. The name of an
+  -- application may differ between two versions of its code.
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (application collate "C", digest)
+    and (d.schedules && changed collate "C"
+      or d.application = application collate "C"
+        and coalesce(d.queues && queues collate "C", true));
+  insert into schedule_declaration as d values (application, digest, queues, names)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+  delete from schedule_declaration d where d.replaced_at < clock - interval '30 days';
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
+end
+$$;
+
+comment on function declare_schedules is
+  'Creates or updates all schedules of an application, and finds those that it declared earlier '
+  'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
+  'Applications with the same name are distinct if both pass queues and have none in common. '
+  'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
+  'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
+  '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
+  'another replaced less than an hour ago changes nothing, and each schedule that differs is '
+  'refused. After that hour, or with force, the list applies and the outcome is reverted. '
+  'Errors: those of schedule; 25001 above READ COMMITTED.';
+
+create or replace function get_progress(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (select j.progress from get_job(job_id) j);
+end
+$$;
+
+comment on function get_progress is
+  'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
+  'attempt. Returns null if there is none or the job does not exist.';
+
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
 language plpgsql
@@ -742,9 +975,63 @@ comment on function sweep is
   'may add tasks. Also samples the backlogs for queue_series, and records its start for '
   'reserve_sweep. Errors: 22023, 25001.';
 
+create or replace function unschedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('unschedule');
+  if name is null then
+    raise exception 'name must not be null' using errcode = '22023';
+  end if;
+  delete from schedule s where s.name = unschedule.name collate "C";
+  if not found then
+    return false;
+  end if;
+  delete from schedule_option o where o.schedule = unschedule.name collate "C";
+  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
+  return true;
+end
+$$;
+
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
+
+comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
+
+comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
 comment on column job.redrives is
   'Number of redrives; null means none. A value that is not null also makes claims look for the '
   'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
+
+comment on column schedule_declaration.application is 'Name of the application.';
+
+comment on column schedule_declaration.digest is 'Hash of the definitions and the queues.';
+
+comment on column schedule_declaration.queues is 'Queues of the application; null if not given.';
+
+comment on column schedule_declaration.refused_at is
+  'When this list was last declared without effect; null while it is in force.';
+
+comment on column schedule_declaration.replaced_at is
+  'When another list replaced this one; null while it is in force.';
+
+comment on column schedule_declaration.schedules is 'Names of the schedules.';
+
+comment on column schedule_owner.application is 'Name of the application.';
+
+comment on column schedule_owner.changed_at is
+  'changed_at of the schedule as it was declared, or the time at which it was pruned.';
+
+comment on column schedule_owner.digest is 'Hash of the declared definition.';
+
+comment on column schedule_owner.queues is 'Queues of the application; null if not given.';
+
+comment on column schedule_owner.schedule is 'Name of the schedule.';
+
+comment on column schedule_owner.state is
+  'declared, undeclared if the application no longer lists the schedule, or pruned.';

@@ -3,9 +3,11 @@
 do $$
 begin
   perform _lock_for_migration('{
-    {job, comment}, {access_grant, share row exclusive}, {last_sweep, sequence}}');
+    {job, comment}, {access_grant, share row exclusive}, {last_sweep, sequence},
+    {schedule_declaration, access exclusive}, {schedule_owner, access exclusive}}');
 end $$;
 
 -- After the definitions.
 
 drop sequence last_sweep;
+drop table schedule_declaration, schedule_owner;

@@ -7,6 +7,25 @@ end $$;
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;
 
+create table schedule_declaration (
+  application text collate "C" not null,
+  digest bytea not null,
+  queues text[] collate "C",
+  schedules text[] collate "C" not null,
+  replaced_at timestamptz,
+  refused_at timestamptz,
+  primary key (application, digest)
+);
+
+create table schedule_owner (
+  schedule text collate "C" primary key,
+  application text collate "C" not null,
+  queues text[] collate "C",
+  digest bytea not null,
+  state text not null check (state in ('declared', 'undeclared', 'pruned')),
+  changed_at timestamptz not null
+);
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
@@ -16,7 +35,8 @@ begin
     select format('grant select on %s to %s', t.added,
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
-      values ('last_sweep'::regclass, 'timeline'::regclass)
+      values ('last_sweep'::regclass, 'timeline'::regclass),
+        ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

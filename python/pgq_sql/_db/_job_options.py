@@ -68,6 +68,22 @@ def _plain_item(item: object) -> object:
     return with_options(rest, known)
 
 
+def plain_schedule(arguments: Mapping[str, object]) -> dict[str, object]:
+    """Convert the arguments of `Client.schedule` to the JSON that `declare_schedules` takes."""
+    if not isinstance(arguments, Mapping):
+        raise TypeError(f"a schedule must be a mapping, not {type(arguments).__name__}")
+    types, plain = FUNCTIONS["schedule"].arguments, dict(arguments)
+    keywords = {name: plain.pop(name, None) for name in JOB_OPTIONS if name not in types}
+    plain["options"] = with_options(plain.get("options"), keywords)
+    return {
+        name: _option_to_json(name, ADAPTERS[kind](name, value))
+        if (kind := types.get(name, "jsonb")) != "jsonb"
+        else value
+        for name, value in plain.items()
+        if value is not None or name == "payload"
+    }
+
+
 def plain_tree(tree: Mapping[str, object]) -> dict[str, object]:
     """Convert the tree's options to JSON values. Payloads and headers are left unchanged."""
     node = dict(tree)

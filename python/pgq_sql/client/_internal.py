@@ -11,11 +11,12 @@ from typing import Any, TypeVar, overload
 
 from . import AsyncClient, Client
 from ._async.database import Database as AsyncDatabase
+from ._async.isolation import keeps_snapshot as async_keeps_snapshot
 from ._loop_connector import LoopConnector, running_loop
 from ._sync.connections import Source
 from ._sync.connector import Guard
 from ._sync.database import Database, Row
-from ._sync.isolation import queue_transaction, read_committed
+from ._sync.isolation import keeps_snapshot, queue_transaction, read_committed
 from ._waiting import default_wait_hooks, wait_hook
 
 __all__ = [
@@ -23,11 +24,13 @@ __all__ = [
     "Database",
     "Row",
     "Source",
+    "async_keeps_snapshot",
     "blocking_client",
     "database_of",
     "default_wait_hooks",
     "for_handlers",
     "for_worker",
+    "keeps_snapshot",
     "queue_transaction",
     "read_committed",
     "running_loop",

@@ -39,8 +39,16 @@ _TAKE_SCHEDULES = {
     "schedule_option": b"""
         delete from schedule_option o using schedule s
         where s.name = o.schedule and s.queue = any (%s) returning o::text""",
+    "schedule_owner": b"""
+        delete from schedule_owner o using schedule s
+        where s.name = o.schedule and s.queue = any (%s) returning o::text""",
     "schedule": b"delete from schedule s where s.queue = any (%s) returning s::text",
 }
+_HAS_TABLE = "select to_regclass(%(table)s) is not null"
+# The new shard may remember a pruned schedule of the same name.
+_FORGET_PRUNED = b"""
+    delete from schedule_owner where schedule = (%s::schedule_owner).schedule
+      and state = 'pruned'"""
 # A schedule that skips overlapping ticks needs the new id of its last job.
 _FIND_LAST_JOBS = """
     update schedule s
@@ -196,8 +204,13 @@ class _Move:
     def _move_schedules(self, old: Connection, new: Connection) -> None:
         """Copy the rows, because `schedule()` would not keep the next tick."""
         for table, statement in _TAKE_SCHEDULES.items():
+            if not all(_value(conn, _HAS_TABLE, table=table) for conn in (old, new)):
+                continue
             insert = sql.SQL("insert into {0} select (%s::{0}).*").format(sql.Identifier(table))
-            new.cursor().executemany(insert, old.execute(statement, [self.queues]).fetchall())
+            rows = old.execute(statement, [self.queues]).fetchall()
+            if table == "schedule_owner":
+                new.cursor().executemany(_FORGET_PRUNED, rows)
+            new.cursor().executemany(insert, rows)
         new.execute(_FIND_LAST_JOBS, [self.queues])
 
     def _drop(self, old: Connection, copied: int) -> None:

@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import inspect
+import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import fields
+from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
-from typing import Any, Protocol, Unpack, overload
+from typing import Any, Protocol, TypeVar, Unpack, overload
 
+from .._db._caller_transaction import AsyncJoinable, Joinable
 from ..client import AsyncClient, Client
-from ..errors import InvalidArgument
+from ..errors import InvalidArgument, NotAllowed
 from ..words import Misfire, Overlap
 from ..worker import AsyncWorker, Consumer, Schedule, Worker
-from ..worker._internal import TaskRegistry
+from ..worker._internal import TaskDeclarations, TaskRegistry, creation_order, may_not_create
 from ._clients import Clients
 from ._handlers import AnyTask, TaskConsumer, async_handle, handle
 from ._options import JobOptions
 from ._task import Call, P, T, Task
+
+W = TypeVar("W", Worker, AsyncWorker)
 
 
 class Decorator(Protocol):
@@ -38,6 +43,9 @@ class Tasks(TaskRegistry):
     case, pass both a `Client` and an `AsyncClient` if you make both kinds of call.
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
+
+    `application` names the owner of the schedules. By default, two `Tasks` objects are versions of
+    one application if modules of the same name create them and they have a queue in common.
     """
 
     def __init__(
@@ -46,7 +54,11 @@ class Tasks(TaskRegistry):
         async_client: AsyncClient | None = None,
         *,
         middleware: Iterable[Callable[[Any], Any]] = (),
+        application: str | None = None,
     ) -> None:
+        self._application = application
+        self._module: str = sys._getframe(1).f_globals.get("__name__", "__main__")
+        self._queue_settings: dict[str, dict[str, Any]] = {}
         self._clients = Clients(client, async_client)
         self._middleware = tuple(middleware)
         self._tasks: dict[str, AnyTask] = {}
@@ -57,6 +69,44 @@ class Tasks(TaskRegistry):
         """The queues of the tasks and of their schedules."""
         scheduled = {one.queue for one in self._schedules.values()}
         return sorted(scheduled | {task.queue for task in self._tasks.values()})
+
+    def queue(self, name: str, **settings: Any) -> None:
+        """Declare the settings with which `create_queues` creates a queue.
+
+        They are the keywords of `Client.create_queue`, and do not change an existing queue.
+        """
+        known = inspect.signature(Client.create_queue).parameters.keys() - {"self", "queue", "conn"}
+        if unknown := settings.keys() - known:
+            raise TypeError(f"unknown queue setting {min(unknown)}")
+        if name in self._queue_settings:
+            raise InvalidArgument(f"queue {name} is already declared")
+        self._queue_settings[name] = settings
+
+    def create_queues(self, *, conn: Joinable | None = None) -> list[str]:
+        """Create the missing queues, and return their names. Existing queues are not changed.
+
+        These are `queues`, the queues passed to `queue`, and their dead-letter queues. Raises
+        NotAllowed if the role lacks the admin capability.
+        """
+        created = []
+        for name, settings in creation_order(self.queues, self._queue_settings).items():
+            try:
+                if self._clients.sync.create_queue(name, **settings, conn=conn):
+                    created.append(name)
+            except NotAllowed as error:
+                raise may_not_create(name) from error
+        return created
+
+    async def async_create_queues(self, *, conn: AsyncJoinable | None = None) -> list[str]:
+        """The asyncio version of `create_queues`."""
+        created = []
+        for name, settings in creation_order(self.queues, self._queue_settings).items():
+            try:
+                if await self._clients.async_.create_queue(name, **settings, conn=conn):
+                    created.append(name)
+            except NotAllowed as error:
+                raise may_not_create(name) from error
+        return created
 
     def task(
         self,
@@ -128,12 +178,12 @@ class Tasks(TaskRegistry):
     def worker(self, queues: Iterable[str] | None = None, **options: Any) -> Worker:
         """Return a `Worker` with these options for `queues`, by default those of all tasks."""
         handlers = self._handlers(False, queues)
-        return Worker(self._clients.sync, handlers, **self._with_schedules(options))
+        return self._declaring(Worker(self._clients.sync, handlers, **options))
 
     def async_worker(self, queues: Iterable[str] | None = None, **options: Any) -> AsyncWorker:
         """Like `worker`, but return an `AsyncWorker`."""
         handlers = self._handlers(True, queues)
-        return AsyncWorker(self._clients.async_, handlers, **self._with_schedules(options))
+        return self._declaring(AsyncWorker(self._clients.async_, handlers, **options))
 
     @contextmanager
     def bind(
@@ -152,8 +202,18 @@ class Tasks(TaskRegistry):
     def _default_worker(self, queues: Iterable[str] | None) -> Worker | AsyncWorker:
         return self.async_worker(queues) if self._clients.has_async else self.worker(queues)
 
-    def _with_schedules(self, options: dict[str, Any]) -> dict[str, Any]:
-        return options | {"schedules": [*self._schedules.values(), *options.get("schedules", ())]}
+    def _declaring(self, worker: W) -> W:
+        """Make the worker declare the schedules and the queues of the tasks."""
+        named = self._application is not None
+        tasks = TaskDeclarations(
+            self._module if self._application is None else self._application,
+            None if named else self.queues,
+            list(self._schedules),
+            dict(self._queue_settings),
+        )
+        schedules = (*self._schedules.values(), *worker._options.schedules)
+        worker._options = replace(worker._options, schedules=schedules, tasks=tasks)
+        return worker
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
         if isinstance(queues, str):

@@ -13,6 +13,7 @@ from .._db._caller_transaction import AsyncJoinable, Joinable
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
+from ..worker._internal import with_create_hint
 from . import _definition
 from ._clients import Clients
 from ._codec import Codec
@@ -69,6 +70,19 @@ class TaskJob(Generic[T]):
         if value is None and self.task._codec().returns_value:
             self._require_kept(await client.get_result(self.job_id))
         return self._decode(value)
+
+    def get_progress(self) -> Any:
+        """Return the progress that the task last reported, or None if there is none.
+
+        A finished job has progress only while history keeps it.
+        """
+        found = self._clients.sync.get_job(self.job_id)
+        return found and found.progress
+
+    async def async_get_progress(self) -> Any:
+        """The asyncio version of `get_progress`."""
+        found = await self._clients.async_.get_job(self.job_id)
+        return found and found.progress
 
     def _require_kept(self, found: JobResult | None) -> None:
         if not (found and found.kept):
@@ -152,13 +166,15 @@ class Task(Generic[P, R, T]):
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        row = self._registry._clients.sync.enqueue(payload=payload, **self._options())
+        with with_create_hint():
+            row = self._registry._clients.sync.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        row = await self._registry._clients.async_.enqueue(payload=payload, **self._options())
+        with with_create_hint():
+            row = await self._registry._clients.async_.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
@@ -167,12 +183,14 @@ class Task(Generic[P, R, T]):
         A call may have its own priority, delay, run_at, group_key, dedup_key and headers, and any
         option of `BatchItem`.
         """
-        rows = self._registry._clients.sync.enqueue_many(**self._batch(calls))
+        with with_create_hint():
+            rows = self._registry._clients.sync.enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """The asyncio version of `enqueue_many`."""
-        rows = await self._registry._clients.async_.enqueue_many(**self._batch(calls))
+        with with_create_hint():
+            rows = await self._registry._clients.async_.enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     def job(self, job_id: int) -> TaskJob[T]:

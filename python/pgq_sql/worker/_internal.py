@@ -14,6 +14,7 @@ from ..client import AsyncClient, Client
 from ._database._access import DatabaseAccess
 from ._database._leases import Leases
 from ._database._listener import PROBE_CHANNEL
+from ._database._new_queues import creation_order, may_not_create, with_create_hint
 from ._database._protocols import ClaimRequest
 from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
@@ -26,7 +27,7 @@ from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome
-from ._options import Options
+from ._options import Options, TaskDeclarations
 from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread
 from ._runners._loops import TaskExit, containing_exits, run_resuming, run_until_done

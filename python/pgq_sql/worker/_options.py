@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import timedelta
-from typing import Any, Self
+from typing import Any, Self, TypeAlias
 
 from .._db._conninfo import with_defaults
 from ..errors import InvalidArgument
@@ -50,6 +50,21 @@ class Schedule:
     options: Mapping[str, object] | None = None
 
 
+QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
+"""The keyword arguments of `Client.create_queue`, by queue."""
+
+
+@dataclass(frozen=True, slots=True)
+class TaskDeclarations:
+    """What a worker needs to know about the `Tasks` that created it."""
+
+    application: str
+    queues: Sequence[str] | None
+    """Distinguishes applications that have the same default name."""
+    schedules: Sequence[str]
+    queue_settings: QueueSettings
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
     """The keyword arguments of `Worker` and `AsyncWorker`, which describe them, and the timings."""
@@ -71,13 +86,15 @@ class Options:
     sweep_interval: timedelta | None
     create_queues: bool
     prune_schedules: bool
+    force_schedules: bool
     timings: Timings
+    tasks: TaskDeclarations | None = None
 
     @classmethod
     def select(cls, arguments: Mapping[str, Any], timings: Timings) -> Self:
         """Return the options that are among the arguments of a worker's constructor."""
         values = {**arguments, "schedules": tuple(arguments["schedules"]), "timings": timings}
-        return cls(**{one.name: values[one.name] for one in fields(cls)})
+        return cls(**{one.name: values[one.name] for one in fields(cls) if one.name != "tasks"})
 
     @property
     def slots(self) -> int:

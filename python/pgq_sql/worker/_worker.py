@@ -119,14 +119,12 @@ class _Worker(HasApplication):
             return client, options
         router = for_worker(self._client, 1, self.worker, nullcontext, lambda: self._stopping)
         with closing(database_of(router).source):
-            found = find_placement(
-                router, self._consumers, options.schedules, lambda: self._stopping
-            )
+            found = find_placement(router, self._consumers, options, lambda: self._stopping)
         if found is None:
             return client, options
         shard, schedules = found
         on_shard = with_database(client, database_of(client).for_shard(shard))
-        return on_shard, replace(options, schedules=schedules)
+        return on_shard, replace(options, schedules=schedules, create_queues=False)
 
     def _start(
         self,
@@ -249,6 +247,7 @@ class Worker(_Worker):
         sweep_interval: timedelta | None = SWEEP_INTERVAL,
         create_queues: bool = False,
         prune_schedules: bool = False,
+        force_schedules: bool = False,
     ) -> None:
         super().__init__(client, handlers, worker, Options.select(locals(), self._timings))
         for queue, consumer in self._consumers.items():
@@ -315,6 +314,7 @@ class AsyncWorker(_Worker):
         sweep_interval: timedelta | None = SWEEP_INTERVAL,
         create_queues: bool = False,
         prune_schedules: bool = False,
+        force_schedules: bool = False,
     ) -> None:
         if not isinstance(client, AsyncClient):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")

@@ -27,5 +27,32 @@ begin
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    'Call unschedule, or start a worker with --prune-schedules.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
+      'call unschedule if the application no longer declares the schedule.'
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
 end
 $$;

@@ -19,6 +19,7 @@ begin
     return false;
   end if;
   delete from schedule_option o where o.schedule = unschedule.name collate "C";
+  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
   return true;
 end
 $$;

@@ -18,7 +18,7 @@ CALLS = {
 }
 OUTBOX = {"enqueue_outbox", "deliver_outbox"}
 # The jobs of a schedule are enqueued later, on behalf of no caller. next_runs only lists times.
-UNTRACED = {"schedule", "next_runs"}
+UNTRACED = {"schedule", "declare_schedules", "next_runs"}
 
 # A function that adds a new job takes its content, or is volatile and open to producers.
 # Other functions can only restore a job, which keeps its original headers.

@@ -74,7 +74,8 @@ def test_state_survives_a_move_and_the_move_back(cluster, clients):
     front.dead_letter_job(front.enqueue("q", "dead").job_id, "why")
     delayed = front.enqueue("q", "delayed", delay=DAY, dedup_key="k", external_id="e")
     front.enqueue("linked", "dependent", depends_on=[delayed.job_id])
-    front.schedule("s", "q", cron="@yearly", payload=None, overlap="skip", keep_done=DAY)
+    schedule = {"cron": "@yearly", "payload": None, "overlap": "skip", "keep_done": DAY}
+    old.declare_schedules("app", [{"name": "s", "queue": "q", **schedule}])
     rows(
         cluster.shards[1],
         "update pgq_sql.schedule set tick_at = '2020-01-01Z', due_at = now() returning 1",
@@ -87,6 +88,7 @@ def test_state_survives_a_move_and_the_move_back(cluster, clients):
         "select to_jsonb(s) - 'last_job_id' from pgq_sql.schedule s",
         "select j.headers from pgq_sql.schedule s join pgq_sql.job j on j.id = s.last_job_id",
         "table pgq_sql.schedule_option",
+        "table pgq_sql.schedule_owner",
         "select child from pgq_sql.link",
     )
     before = [rows(cluster.shards[1], query) for query in queries]

@@ -11,7 +11,7 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from starlette.testclient import TestClient
 
-from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, Worker, router
+from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, Schedule, Worker, router
 from pgq_sql._db._conninfo import with_address
 from pgq_sql.cli._commands import enqueue
 from pgq_sql.cli._commands.demo import _work
@@ -145,6 +145,16 @@ def test_worker_sweeps_its_shard(client, sweeps):
     for queue, swept in (("q1", True), ("q2", False)):
         with client.shard_client(queue) as shard:
             assert bool(shard.reserve_sweep(HOUR)) == swept
+
+
+def test_worker_creates_queues_through_the_router(client):
+    schedules = [Schedule(name, name, cron="0 0 29 2 *") for name in ("n1", "n2", "n3")]
+    options = {"schedules": schedules, "find_shard": True, "create_queues": True}
+    Worker(client, {"n0": print}, **options).run(until_idle=True)
+    for name in ("n0", "n1", "n2", "n3"):
+        client.unschedule(name)
+        assert client.queue_stats(name).ready == 0
+        client.drop_queue(name)
 
 
 def test_child_processes_use_the_shard(cluster, client, tmp_path):

@@ -116,6 +116,10 @@ def worker(
             "--prune-schedules", help="Remove schedules that the code no longer declares."
         ),
     ] = False,
+    force_schedules: Annotated[
+        bool,
+        typer.Option("--force-schedules", help="Apply the schedules even if newer ones exist."),
+    ] = False,
     create_queues: Annotated[
         bool,
         typer.Option("--create-queues", help="Create the worker's queues if they are missing."),

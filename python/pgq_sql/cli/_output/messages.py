@@ -39,7 +39,8 @@ def format_error(error: BaseException) -> str:
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
     rest = line.removeprefix(message).removeprefix(".").strip()
     if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
-        rest = f"Create it with: pgq create {shlex.quote(name[1])}"
+        option = " (or pass --create-queues)" if "--create-queues" in rest else ""
+        rest = f"Create it with: pgq create {shlex.quote(name[1])}{option}"
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
+from typing import Any
 
 from ..._db._caller_transaction import AsyncJoinable
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
@@ -246,6 +247,10 @@ class Consuming(BaseClient):
                 conn, "heartbeat", job_id=job_id, token=token, extend=extend, progress=progress
             )
         )
+
+    async def get_progress(self, job_id: int, *, conn: AsyncJoinable | None = None) -> Any:
+        """Return the progress that was last stored for a job, or None if there is none."""
+        return await self._value(conn, "get_progress", job_id=job_id)
 
     async def heartbeat_many(
         self,

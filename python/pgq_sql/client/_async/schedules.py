@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import sql_arguments
+from ..._db._job_options import plain_schedule, sql_arguments
+from ...models import DeclaredSchedule
 from ...words import Backoff, Misfire, Overlap
 from .base import BaseClient
 
@@ -52,6 +53,33 @@ class Scheduling(BaseClient):
         """
         changed: bool = await self._value(conn, "schedule", **sql_arguments("schedule", locals()))
         return changed
+
+    async def declare_schedules(
+        self,
+        application: str,
+        schedules: Sequence[Mapping[str, object]],
+        *,
+        queues: Sequence[str] | None = None,
+        prune: bool | None = None,
+        force: bool | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> list[DeclaredSchedule]:
+        """Create or update all schedules of an application, as a worker does at start-up.
+
+        Each schedule is a mapping with the arguments of `schedule`. `prune` deletes the schedules
+        that the application no longer lists. A list that another replaced less than an hour ago
+        changes nothing without `force`.
+        """
+        rows = await self._rows(
+            conn,
+            "declare_schedules",
+            application=application,
+            schedules=[plain_schedule(one) for one in schedules],
+            queues=queues,
+            prune=prune,
+            force=force,
+        )
+        return [DeclaredSchedule(*row) for row in rows]
 
     async def unschedule(self, name: str, *, conn: AsyncJoinable | None = None) -> bool:
         """Delete a schedule but keep its jobs. Return False if it did not exist."""

@@ -48,6 +48,13 @@ def inspect_session(conn: Connection[Any]) -> Session:
     return session
 
 
+def keeps_snapshot(conn: Connection[Any]) -> bool:
+    """Return whether a transaction on this idle connection would be above READ COMMITTED."""
+    if conn.isolation_level is not None:
+        return conn.isolation_level > IsolationLevel.READ_COMMITTED
+    return conn.autocommit and not (inspect_session(conn)).read_committed
+
+
 def is_behind_pooler(conn: Connection[Any]) -> bool:
     """Return whether `inspect_session` has found a pooler."""
     return (session := _sessions.get(conn)) is not None and session.behind_pooler

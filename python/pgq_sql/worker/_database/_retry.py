@@ -12,12 +12,13 @@ import psycopg
 
 from ..._db._sessions import REFUSALS
 from .._handlers._settlements import Settlement
-from .._options import Schedule
+from .._options import Options
 from .._runtime._call_timeout import NoResponse
-from .._runtime._log import log, log_job
+from .._runtime._log import log_job
 from .._runtime._outage import UNREACHABLE, one_line
 from ._access import DatabaseAccess
 from ._leases import Leases
+from ._new_queues import with_create_hint
 from ._protocols import ClaimRequest
 from ._round_trip import RoundTrip
 
@@ -82,19 +83,18 @@ class DbRetry:
             self._owner.resend_later(pending)
             raise
 
-    def check(self, queues: Sequence[str], must_exist: bool, schedules: Sequence[Schedule]) -> bool:
+    def check(self, queues: Sequence[str], must_exist: bool, options: Options) -> bool:
         """Check the schema and declare the schedules. Return False if the server is unavailable.
 
         Raises VersionMismatch for an incompatible schema and QueueNotFound for a missing queue.
         """
         try:
-            self._round_trip.check(queues, must_exist)
-            changed = self._round_trip.declare(schedules) if schedules else []
+            self._round_trip.check(queues)
+            with with_create_hint():
+                self._round_trip.declare(queues, options, must_exist)
         except UNAVAILABLE as error:
             self._back_off(error)
             return False
-        for name in changed:
-            log.info("schedule %s: created or updated", name)
         self._outage.recovered("worker")
         return True
 

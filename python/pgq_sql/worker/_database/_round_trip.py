@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import logging
 import math
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import fields
 from functools import partial
 
 import psycopg
@@ -20,10 +19,13 @@ from ...errors import InvalidState, VersionMismatch, translated
 from .._handlers._consumers import is_pattern
 from .._handlers._held_job import ACK_COMMITTED, HeldJob, ids_and_tokens
 from .._handlers._settlements import Settlement
-from .._options import Schedule
+from .._options import Options
 from .._runtime._log import log_job
 from ._access import DatabaseAccess
+from ._new_queues import create_queues
+from ._progress import ProgressWriter
 from ._protocols import ClaimProtocol, ClaimRequest, SeparateCalls, choose_protocol
+from ._schedules import declare_schedules
 
 DUE_IN = """\
 select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8
@@ -40,9 +42,10 @@ class RoundTrip:
         self, access: DatabaseAccess, worker: str, make_job: Callable[..., HeldJob]
     ) -> None:
         self._access, self._client, self._database = access, access.client, access.database
-        self._worker, self._make_job = worker, make_job
+        self._progress = ProgressWriter(access)
+        self._worker, self._make_job = worker, partial(make_job, _progress=self._progress)
         self._due_in = self._database.statements.fill(DUE_IN)
-        self.protocol: ClaimProtocol = SeparateCalls(worker, make_job)
+        self.protocol: ClaimProtocol = SeparateCalls(worker, self._make_job)
         """The protocol that `check` chose. Until then, it is the one that every schema supports."""
 
     def run(
@@ -58,14 +61,16 @@ class RoundTrip:
             elif one.verb == "abandon":
                 one.response = "lost"
         pending = [one for one in settlements if one.response is None]
+        if self._progress.unwritten:
+            self._progress.flush([one.job for one in settlements], timeout)
         claims = [request for request in requests if request.n]
         if pending or claims:
             self.protocol.run(partial(self._call, timeout), pending, claims)
         self._read_due_times([one for one in claims if not one.completed], timeout)
         self._poll([request for request in requests if not request.n], timeout)
 
-    def check(self, queues: Iterable[str], must_exist: bool = False) -> None:
-        """Check the schema and the queues. Raises VersionMismatch or QueueNotFound."""
+    def check(self, queues: Iterable[str]) -> None:
+        """Raise VersionMismatch unless the schema can serve these queues."""
         with self._connection() as conn:
             self._reject_router(conn)
             self._client.check(conn=conn)
@@ -76,7 +81,12 @@ class RoundTrip:
                         f"queue pattern {name} requires settle_and_claim() and poll_queues()",
                         hint="Run `pgq migrate`, and grant the role the worker capability.",
                     )
-                if must_exist and not is_pattern(name):
+
+    def _require(self, queues: Iterable[str]) -> None:
+        """Raise QueueNotFound unless the named queues exist."""
+        with self._connection() as conn:
+            for name in queues:
+                if not is_pattern(name):
                     self._client.next_run_at(name, conn=conn)
 
     def _reject_router(self, conn: Connection) -> None:
@@ -88,17 +98,14 @@ class RoundTrip:
                 " The source of an outbox forwarder is the application's database.",
             )
 
-    def declare(self, schedules: Iterable[Schedule]) -> list[str]:
-        """Declare the schedules in one transaction, and return the names of those that changed."""
-        with self._connection() as conn, conn.transaction():
-            return [
-                one.name
-                # A fixed order prevents deadlocks between workers that start together.
-                for one in sorted(schedules, key=lambda one: one.name)
-                if self._client.schedule(
-                    **{part.name: getattr(one, part.name) for part in fields(one)}, conn=conn
-                )
-            ]
+    def declare(self, queues: Collection[str], options: Options, must_exist: bool) -> None:
+        """Create the missing queues if the options ask for that, and declare the schedules."""
+        if options.create_queues:
+            create_queues(self._client, queues, options, self._connection)
+        if must_exist:
+            self._require(queues)
+        with self._connection() as conn:
+            declare_schedules(self._access, conn, queues, options)
 
     @contextmanager
     def _connection(self, timeout: float = math.inf) -> Iterator[Connection]:

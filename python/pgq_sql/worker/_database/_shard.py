@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from typing import TypeAlias
 
 from ...client import Client
 from ...errors import InvalidArgument
 from ...models import ShardAddress
 from .._handlers._consumers import is_pattern
-from .._options import Schedule
+from .._options import Options, Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage
+from ._new_queues import create_queues
 
 STOP_CHECK_INTERVAL = 0.05
 Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
@@ -22,7 +23,7 @@ Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
 def find_placement(
     router: Client,
     queues: Collection[str],
-    schedules: Collection[Schedule],
+    options: Options,
     stopping: Callable[[], bool],
 ) -> Placement | None:
     """Wait for the router's answer. Return None if it is not a router or the worker stops first."""
@@ -32,7 +33,7 @@ def find_placement(
             time.sleep(STOP_CHECK_INTERVAL)
             continue
         try:
-            placement = _look_up(router, queues, schedules)
+            placement = _look_up(router, queues, options)
         except UNREACHABLE as error:
             retry_at = time.monotonic() + outage.failed("router", error)
         else:
@@ -41,9 +42,7 @@ def find_placement(
     return None
 
 
-def _look_up(
-    router: Client, queues: Iterable[str], schedules: Iterable[Schedule]
-) -> Placement | None:
+def _look_up(router: Client, queues: Collection[str], options: Options) -> Placement | None:
     if not router.is_router():
         return None
     found = {
@@ -63,9 +62,12 @@ def _look_up(
             hint="Run a worker for each shard.",
         )
     (shard,) = found
+    if options.create_queues:
+        # The router places each queue, including those of schedules on other shards.
+        create_queues(router, queues, options)
     log.info("connecting to shard %d", shard.shard)
     local = []
-    for schedule in schedules:
+    for schedule in options.schedules:
         if router.queue_shard(schedule.queue) == shard:
             local.append(schedule)
         else:

@@ -12,6 +12,7 @@ from ...errors import QueueNotFound
 from .._database._access import DatabaseAccess
 from .._database._leases import Leases
 from .._database._listener import Listener
+from .._database._new_queues import CREATE_HINT
 from .._database._protocols import ClaimRequest
 from .._database._retry import DbRetry
 from .._database._round_trip import RoundTrip
@@ -144,7 +145,7 @@ class Dispatcher:
         A missing queue is an error only with `until_idle`. Otherwise it may still be created.
         """
         while not self._stopping:
-            if self._db.check(list(self._pollers), until_idle, self._options.schedules):
+            if self._db.check(list(self._pollers), until_idle, self._options):
                 self._prepared = True
                 self._reporter.start()
                 self._sweeper.start()
@@ -316,6 +317,8 @@ class Dispatcher:
                 log.error(
                     "queue %s: if it has moved to another shard, restart the worker", poller.name
                 )
+            elif isinstance(error, QueueNotFound):
+                log.info("queue %s is missing. %s", poller.name, CREATE_HINT)
 
     def claim_later(self, request: ClaimRequest) -> None:
         """Poll the queue again as soon as the backoff ends."""

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import Enum, auto
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Protocol
 
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
@@ -78,11 +78,23 @@ class TransactionState:
     ack: Ack = NO_ACK
     keep_done: timedelta | None = None
     """The argument of `keep_for`, which applies to any ack of this attempt."""
+    progress: str | None = None
+    """The JSON text of the last call of `set_progress`."""
 
     def record(self, ack: Ack) -> None:
         """Set `ack`, unless an earlier transaction has committed."""
         if self.ack is not ACK_COMMITTED:
             self.ack = ack
+
+
+class ProgressSink(Protocol):
+    """Receives the progress of running jobs, and stores it before their settlements."""
+
+    def report(self, job: HeldJob, text: str) -> None:
+        """Store this JSON text soon."""
+
+    def defer(self, job: HeldJob, deferred: bool) -> None:
+        """Stop or resume storing the job's progress. Stopping waits for a write that has begun."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +106,7 @@ class HeldJob(Job):
     _transaction: TransactionState = field(
         default_factory=TransactionState, compare=False, repr=False
     )
+    _progress: ProgressSink | None = field(default=None, compare=False, repr=False, kw_only=True)
 
     @property
     def key(self) -> tuple[int, int]:

@@ -13,10 +13,11 @@ from psycopg import AsyncConnection
 from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
-from ...client._internal import database_of
+from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
 from ...models import Child
 from .._runtime._call_timeout import CallTimeout
 from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
+from ._progress import GET_PROGRESS_RELEASE, decode_progress, send_progress, sending_text
 from ._transaction import WorkerContext, job_transaction, require_acked, require_context
 
 
@@ -40,7 +41,7 @@ class RunningJob(HeldJob):
             with (
                 this_try,
                 database_of(client).borrow() as conn,
-                job_transaction([self], conn, call_timeout) as handler_block,
+                job_transaction([self], conn, call_timeout, keeps_snapshot(conn)) as handler_block,
                 conn.transaction(),
             ):
                 if self._transaction.setup:
@@ -49,6 +50,7 @@ class RunningJob(HeldJob):
                 this_try.hand_over(conn)
                 with handler_block:
                     yield conn
+                _store_progress(client, [self], conn)
                 require_acked([self], [_ack(client, self, conn)])
 
     def ack(self, *, conn: Joinable) -> None:
@@ -58,8 +60,33 @@ class RunningJob(HeldJob):
         Make it the last statement. Then either commit and return, or roll back and raise.
         """
         client, _ = require_context(self._context)
+        _store_progress(client, [self], conn)
         require_acked([self], [_ack(client, self, conn)])
         self._transaction.record(ACK_SENT)
+
+    def set_progress(self, value: object) -> bool:
+        """Report any JSON value as the job's progress, without waiting for the database.
+
+        The worker stores the latest value within about half a second, and before it settles the
+        job. A rollback of `transaction` does not undo it. Returns False, and stores nothing, if
+        `lost` is set or the handler has acked the job. Raises InvalidJson or PayloadTooLarge.
+        """
+        return send_progress(self, require_context(self._context).client, value)
+
+    def get_progress(self) -> Any:
+        """Return the job's latest progress, from this attempt or an earlier one, or None.
+
+        Before schema release 0003, reading that of an earlier attempt requires the observer
+        capability.
+        """
+        client, _ = require_context(self._context)
+        if (text := self._transaction.progress) is not None:
+            return decode_progress(client, text)
+        conn = self._transaction.conn
+        if client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
+            return client.get_progress(self.job_id, conn=conn)
+        found = client.get_job(self.job_id, conn=conn)
+        return found and found.progress
 
     def child_results(self) -> list[Child]:
         """Return the outcomes of the job's finished children, in id order.
@@ -89,12 +116,13 @@ class Batch(tuple[RunningJob, ...]):
             with (
                 this_try,
                 database_of(client).borrow() as conn,
-                job_transaction(self, conn, call_timeout) as handler_block,
+                job_transaction(self, conn, call_timeout, keeps_snapshot(conn)) as handler_block,
                 conn.transaction(),
             ):
                 this_try.hand_over(conn)
                 with handler_block:
                     yield conn
+                _store_progress(client, self, conn)
                 # The row locks of ack_many exclude other attempts, as require_lease does for a job.
                 require_acked(self, _ack_batch(client, self, conn))
 
@@ -111,7 +139,8 @@ class AsyncRunningJob(HeldJob):
         client, call_timeout = require_context(self._context)
         for this_try in database_of(client).sessions.tries():
             async with this_try, database_of(client).borrow() as conn:
-                with job_transaction([self], conn, call_timeout) as handler_block:
+                snapshot = await async_keeps_snapshot(conn)
+                with job_transaction([self], conn, call_timeout, snapshot) as handler_block:
                     async with conn.transaction():
                         if self._transaction.setup:
                             await conn.execute(self._transaction.setup)
@@ -119,13 +148,30 @@ class AsyncRunningJob(HeldJob):
                         this_try.hand_over(conn)
                         with handler_block:
                             yield conn
+                        await _async_store_progress(client, [self], conn)
                         require_acked([self], [await _async_ack(client, self, conn)])
 
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
         client, _ = require_context(self._context)
+        await _async_store_progress(client, [self], conn)
         require_acked([self], [await _async_ack(client, self, conn)])
         self._transaction.record(ACK_SENT)
+
+    def set_progress(self, value: object) -> bool:
+        """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""
+        return send_progress(self, require_context(self._context).client, value)
+
+    async def get_progress(self) -> Any:
+        """Return the job's latest progress. See `RunningJob.get_progress`."""
+        client, _ = require_context(self._context)
+        if (text := self._transaction.progress) is not None:
+            return decode_progress(client, text)
+        conn = self._transaction.conn
+        if await client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
+            return await client.get_progress(self.job_id, conn=conn)
+        found = await client.get_job(self.job_id, conn=conn)
+        return found and found.progress
 
     async def child_results(self) -> list[Child]:
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
@@ -144,11 +190,13 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
         client, call_timeout = require_context(self[0]._context)
         for this_try in database_of(client).sessions.tries():
             async with this_try, database_of(client).borrow() as conn:
-                with job_transaction(self, conn, call_timeout) as handler_block:
+                snapshot = await async_keeps_snapshot(conn)
+                with job_transaction(self, conn, call_timeout, snapshot) as handler_block:
                     async with conn.transaction():
                         this_try.hand_over(conn)
                         with handler_block:
                             yield conn
+                        await _async_store_progress(client, self, conn)
                         require_acked(self, await _async_ack_batch(client, self, conn))
 
 
@@ -162,6 +210,20 @@ def job_factory(client: Client | AsyncClient, call_timeout: CallTimeout) -> Call
 def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
     """Return the kind of batch that matches the jobs' class."""
     return Batch(jobs) if isinstance(jobs[0], RunningJob) else AsyncBatch(jobs)
+
+
+def _store_progress(client: Client, jobs: Sequence[HeldJob], conn: Joinable) -> None:
+    """Write the last progress in the transaction that acks the jobs, so that history keeps it."""
+    if any(texts := [job._transaction.progress for job in jobs]):
+        sending_text(client).heartbeat_many(*ids_and_tokens(jobs), progresses=texts, conn=conn)
+
+
+async def _async_store_progress(
+    client: AsyncClient, jobs: Sequence[HeldJob], conn: AsyncJoinable
+) -> None:
+    if any(texts := [job._transaction.progress for job in jobs]):
+        sender = sending_text(client)
+        await sender.heartbeat_many(*ids_and_tokens(jobs), progresses=texts, conn=conn)
 
 
 def _ack(client: Client, job: HeldJob, conn: Joinable) -> str:

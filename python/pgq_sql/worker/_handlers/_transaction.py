@@ -34,12 +34,15 @@ def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[Cli
 
 @contextmanager
 def job_transaction(
-    jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout
+    jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout, snapshot: bool
 ) -> Iterator[AbstractContextManager[None]]:
     """Track a transaction on `conn` that acks the jobs, and let the worker abort it on a timeout.
 
     Open the transaction inside this context. Run the handler's block in the context that this one
     yields, and then send the ack.
+
+    A transaction that keeps one `snapshot` cannot ack a job that another session has updated, so
+    the worker does not write progress meanwhile.
     """
     if any(job._transaction.abortable is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
@@ -52,11 +55,21 @@ def job_transaction(
             # connection to abort.
             if lost := next((job for job in jobs if job.lost), None):
                 raise _lease_lost(lost, "job.lost was set before the transaction began.")
+            if snapshot:
+                _defer_progress(jobs, True)
             with ExitStack() as after_commit:
                 yield _handler_block(jobs, call, conn, after_commit)
         finally:
             for job in jobs:
                 job._transaction.abortable = job._transaction.conn = None
+            if snapshot:
+                _defer_progress(jobs, False)
+
+
+def _defer_progress(jobs: Iterable[HeldJob], deferred: bool) -> None:
+    for job in jobs:
+        if job._progress is not None:
+            job._progress.defer(job, deferred)
 
 
 @contextmanager

@@ -1,9 +1,9 @@
 """The program of a child process.
 
 The child loads the application and sends `ready` or `failed`. For each `call` it sends `started`,
-`returned` and `finished`. During a call it may receive `lost`, and may send `transaction`, which
-the parent confirms with `recorded`. It sends `waiting` while the handler waits for a result.
-It sends `log` at any time, and ends on `exit`.
+`returned` and `finished`. During a call it may receive `lost`, and may send `transaction` and
+`progress`, which the parent confirms with `recorded`. It sends `waiting` while the handler waits
+for a result. It sends `log` at any time, and ends on `exit`.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from .._handlers import _django
 from .._handlers._consumers import Consumers
 from .._handlers._context import adopt
 from .._handlers._error_text import error_text
-from .._handlers._held_job import Lost, TransactionState
+from .._handlers._held_job import HeldJob, Lost, TransactionState
 from .._handlers._invoke import call_handler
 from .._handlers._jobs import batch_of, job_factory
 from .._handlers._outcome_log import ended_by, log_failures
@@ -107,9 +107,20 @@ class Parent:
 
     def record(self, key: tuple[int, int], name: str, value: object) -> None:
         """Set a field of the parent's `TransactionState`. Return only when the parent has it."""
+        self._request("transaction", key, name, value)
+
+    def report(self, job: HeldJob, text: str) -> None:
+        """Call `ProgressSink.report` in the parent."""
+        self._request("progress", job.key, "report", text)
+
+    def defer(self, job: HeldJob, deferred: bool) -> None:
+        """Call `ProgressSink.defer` in the parent."""
+        self._request("progress", job.key, "defer", deferred)
+
+    def _request(self, kind: str, key: tuple[int, int], name: str, value: object) -> None:
         with self._recording:
             if key in self.lost:
-                self.send("transaction", key, name, value)
+                self.send(kind, key, name, value)
                 self._recorded.acquire()
 
     def report_wait(self, key: tuple[int, int], blocks_loop: bool) -> None:
@@ -192,6 +203,7 @@ class Handlers:
             job = self._make_job(
                 *(_decode(self._client, column) for column in row),
                 lost=parent.lost[row[:2]],
+                _progress=parent,
                 _transaction=SharedTransactionState(partial(parent.record, row[:2])),
             )
             if failure := from_unreadable(job):

@@ -192,6 +192,9 @@ class ProcessRunner:
                     case "transaction", key, name, value if key in jobs:
                         setattr(jobs[key]._transaction, name, value)
                         child.send("recorded")
+                    case "progress", key, method, value if key in jobs:
+                        getattr(jobs[key]._progress, method)(jobs[key], value)
+                        child.send("recorded")
                     case "waiting", blocks_loop:
                         self._events.waiting(call, blocks_loop)
                     case ("returned",):

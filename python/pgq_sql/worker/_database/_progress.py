@@ -1,0 +1,142 @@
+"""Stores the progress that handlers report, so that a handler does not wait for the database."""
+
+from __future__ import annotations
+
+import logging
+import math
+import threading
+import time
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+import psycopg
+
+from ...client._internal import read_committed
+from .._handlers._held_job import NO_ACK, HeldJob, ids_and_tokens
+from .._handlers._progress import sending_text
+from .._runtime._failures import log_failure, new_thread
+from .._runtime._log import log_job
+from .._runtime._outage import one_line
+from ._access import DatabaseAccess
+
+WRITE_INTERVAL = 0.5
+"""Seconds between writes. Only the latest value of each job is written."""
+WRITE_TIMEOUT = 5.0
+"""Seconds that a write in the background may wait, for example for a locked row."""
+GIVE_UP_AFTER = 60.0
+"""Seconds for which a value is sent again while the database is unavailable."""
+
+# These errors do not depend on the value.
+TEMPORARY = (psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction)
+
+
+class Unwritten(NamedTuple):
+    """The latest progress of a job, as JSON text."""
+
+    job: HeldJob
+    text: str
+    reported_at: float
+
+
+class ProgressWriter:
+    """A `ProgressSink` with a thread that exists only while there is progress to write."""
+
+    def __init__(self, access: DatabaseAccess) -> None:
+        self._access = access
+        self._client = sending_text(access.client)
+        self.unwritten: dict[tuple[int, int], Unwritten] = {}
+        """An entry stays until its write has finished, so that `flush` waits for that write."""
+        self._deferred: set[tuple[int, int]] = set()
+        self._running = False
+        self._lock = threading.Lock()
+        # Held during a write, so that an older value cannot overtake a newer one.
+        self._writing = threading.Lock()
+
+    def report(self, job: HeldJob, text: str) -> None:
+        with self._lock:
+            self.unwritten[job.key] = Unwritten(job, text, time.monotonic())
+            if not self._running:
+                new_thread(self._run, "pgq-progress", self._failed).start()
+                self._running = True
+
+    def defer(self, job: HeldJob, deferred: bool) -> None:
+        if not deferred:
+            self._deferred.discard(job.key)
+            return
+        self._deferred.add(job.key)
+        if job.key in self.unwritten:
+            with self._writing:
+                pass
+
+    def flush(self, jobs: Iterable[HeldJob], timeout: float = math.inf) -> None:
+        """Write the progress of jobs that are about to be settled."""
+        if keys := [job.key for job in jobs if job.key in self.unwritten]:
+            with self._writing:
+                self._write([one for key in keys if (one := self.unwritten.get(key))], timeout)
+
+    def _run(self) -> None:
+        while True:
+            with self._writing, suppress(*TEMPORARY):
+                self._write(self._due(), WRITE_TIMEOUT)
+            time.sleep(WRITE_INTERVAL)
+            with self._lock:
+                if not self.unwritten or self._access.watchdog.aborting:
+                    self._running = False
+                    return
+
+    def _failed(self, failure: Exception) -> None:
+        self._running = False  # the next report starts another thread
+        log_failure(failure)
+
+    def _due(self) -> list[Unwritten]:
+        with self._lock:
+            entries = list(self.unwritten.values())
+        self._forget([one for one in entries if one.job.lost])
+        return [
+            one
+            for one in entries
+            # A handler's own ack has locked or deleted the row.
+            if not (one.job.lost or one.job.key in self._deferred)
+            and one.job._transaction.ack is NO_ACK
+        ]
+
+    def _write(self, entries: Sequence[Unwritten], timeout: float) -> None:
+        if not entries:
+            return
+        try:
+            with self._access.borrow(timeout) as conn, read_committed(conn):
+                rows = self._client.heartbeat_many(
+                    *ids_and_tokens([one.job for one in entries]),
+                    progresses=[one.text for one in entries],
+                    conn=conn,
+                )
+        except TEMPORARY:
+            too_old = time.monotonic() - GIVE_UP_AFTER
+            self._drop([one for one in entries if one.reported_at < too_old], "no connection")
+            raise
+        except Exception as error:
+            if len(entries) == 1:
+                self._drop(entries, one_line(error))
+            else:
+                for one in entries:
+                    self._write([one], timeout)
+        else:
+            for one, row in zip(entries, rows, strict=True):
+                if row.outcome == "progress too large":
+                    self._drop([one], "too large")
+            self._forget(entries)
+
+    def _drop(self, entries: Sequence[Unwritten], reason: str) -> None:
+        for one in entries:
+            log_job(
+                logging.WARNING, one.job, "progress dropped: %s", reason, logger=self._access.log
+            )
+        self._forget(entries)
+
+    def _forget(self, entries: Iterable[Unwritten]) -> None:
+        """Remove the entries, except those that a newer value has replaced."""
+        with self._lock:
+            for one in entries:
+                if self.unwritten.get(one.job.key) is one:
+                    del self.unwritten[one.job.key]

@@ -1,0 +1,97 @@
+"""Declares a worker's schedules at start-up, and logs the outcomes."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import fields
+from typing import Any
+
+from ..._db._conninfo import Connection
+from ...models import DeclaredSchedule
+from .._options import Options, Schedule
+from .._runtime._log import log
+from ._access import DatabaseAccess
+
+_MESSAGES = {
+    "created": (logging.INFO, "created or updated"),
+    "updated": (logging.INFO, "created or updated"),
+    "pruned": (logging.WARNING, "removed, because the code no longer declares it"),
+    "undeclared": (
+        logging.WARNING,
+        "the code no longer declares it, but it still exists; remove it with --prune-schedules"
+        " (prune_schedules=True in Python)",
+    ),
+    "overwritten": (
+        logging.WARNING,
+        "updated; it had been changed by hand or by a worker of package 0.2 or earlier",
+    ),
+    "reverted": (logging.WARNING, "reverted to the definition of an earlier deployment"),
+    "refused": (
+        logging.WARNING,
+        "left as it is, because newer code replaced this worker's schedules less than an hour ago;"
+        " to roll back, use --force-schedules (force_schedules=True in Python)",
+    ),
+}
+
+
+def declare_schedules(
+    access: DatabaseAccess, conn: Connection, queues: Collection[str], options: Options
+) -> None:
+    """Declare the schedules in one transaction."""
+    lists = list(_lists(queues, options))
+    if not lists:
+        return
+    client, outcomes = access.client, []
+    with conn.transaction():
+        if access.can_call(conn, "declare_schedules"):
+            for application, its_queues, schedules in lists:
+                outcomes += client.declare_schedules(
+                    application,
+                    [_arguments(one) for one in schedules],
+                    queues=its_queues,
+                    prune=options.prune_schedules,
+                    force=options.force_schedules,
+                    conn=conn,
+                )
+        else:
+            if options.prune_schedules:
+                log.warning(
+                    "prune_schedules has no effect: it requires schema release 0003 and the"
+                    " producer capability"
+                )
+            # A fixed order prevents deadlocks between workers that start together.
+            for one in sorted(options.schedules, key=lambda one: one.name):
+                if client.schedule(**_arguments(one), conn=conn):
+                    outcomes.append(DeclaredSchedule(one.name, "updated"))
+    for row in outcomes:
+        if row.outcome in _MESSAGES:
+            level, text = _MESSAGES[row.outcome]
+            log.log(level, "schedule %s: %s", row.name, text)
+
+
+def _lists(
+    queues: Iterable[str], options: Options
+) -> Iterator[tuple[str, Sequence[str] | None, list[Schedule]]]:
+    """Yield the name, the queues and the schedules of each application that the worker declares.
+
+    The schedules of tasks are a list of their own, because only some of the workers that run the
+    tasks may have further schedules.
+    """
+    rest, tasks = {one.name: one for one in options.schedules}, options.tasks
+    if tasks is not None:
+        own = [rest.pop(name) for name in tasks.schedules if name in rest]
+        yield tasks.application, tasks.queues, own
+    # A worker without schedules often serves the same queues as one that has them.
+    if rest or (options.prune_schedules and tasks is None):
+        name = f"worker of {', '.join(sorted(queues))}"
+        if len(encoded := name.encode()) > 200:
+            name = (
+                f"{encoded[:150].decode(errors='ignore')} {hashlib.sha256(encoded).hexdigest():.32}"
+            )
+        yield name, None, list(rest.values())
+
+
+def _arguments(schedule: Schedule) -> dict[str, Any]:
+    return {part.name: getattr(schedule, part.name) for part in fields(schedule)}

@@ -1,0 +1,145 @@
+-- declare_schedules: makes the schedules of an application match a list, unless the list is older.
+--
+-- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
+--         order, each before its row of schedule_owner.
+-- Raises: as schedule; 22023; 25001 above READ COMMITTED.
+-- Notes:  Code has no version that the database could compare, so the order of the lists is that of
+--         their arrival. A list that arrives again soon after it was replaced comes from a worker
+--         that the rollout has not reached. One that arrives later is a rollback.
+create or replace function declare_schedules(
+  application text,
+  schedules jsonb[],
+  queues text[] default null,
+  prune boolean default false,
+  force boolean default false
+)
+returns table (name text, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names text[];
+  digest bytea;
+  clock timestamptz;
+  replaced_at timestamptz;
+  refused boolean;
+  changed text[] := '{}';
+  item record;
+begin
+  perform _check_caller('declare_schedules');
+  perform _require_read_committed('declare_schedules');
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  names := array(select d ->> 'name' from unnest(schedules) d);
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+  digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
+    array(select q from unnest(queues) q order by q collate "C")));
+
+  lock table schedule_declaration in share row exclusive mode;
+  clock := _now();
+  select d.replaced_at into replaced_at
+  from schedule_declaration d
+  where d.application = application collate "C" and d.digest = digest;
+  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
+
+  for item in
+    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
+      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
+    from (
+      select (d ->> 'name') collate "C", d from unnest(schedules) d
+      union all
+      select o.schedule, null
+      from schedule_owner o
+      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+      where o.application = application collate "C"
+        and coalesce(o.queues && queues collate "C", true)
+        and o.state <> 'pruned'
+        and o.schedule <> all (names collate "C")
+    ) n (schedule, definition)
+    left join schedule_owner o on o.schedule = n.schedule
+    left join schedule s on s.name = n.schedule
+    order by n.schedule
+  loop
+    name := item.schedule;
+    if refused then
+      outcome := case when item.present and item.declared = _json_digest(item.definition)
+        then 'unchanged' else 'refused' end;
+    elsif item.definition is not null then
+      outcome := case
+        when not _schedule_from_json(item.definition) then 'unchanged'
+        when replaced_at is not null then 'reverted'
+        when not item.present then 'created'
+        when item.overwritten then 'overwritten'
+        else 'updated' end;
+      insert into schedule_owner
+      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
+      from schedule s where s.name = item.schedule
+      on conflict (schedule) do update
+      set (application, queues, digest, state, changed_at) = (
+        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+      where schedule_owner is distinct from excluded;
+    elsif prune then
+      -- A direct call may have replaced the schedule while this one waited for an earlier row.
+      delete from schedule s using schedule_owner o
+      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at;
+      continue when not found;
+      delete from schedule_option o where o.schedule = item.schedule;
+      update schedule_owner o set state = 'pruned', changed_at = clock
+      where o.schedule = item.schedule;
+      outcome := 'pruned';
+    else
+      update schedule_owner o set state = 'undeclared'
+      where o.schedule = item.schedule and o.state = 'declared';
+      outcome := 'undeclared';
+    end if;
+    if outcome not in ('unchanged', 'undeclared') then
+      changed := changed || name;
+    end if;
+    return next;
+  end loop;
+
+  if refused then
+    update schedule_declaration d set refused_at = clock
+    where d.application = application collate "C" and d.digest = digest and changed <> '{}';
+    return;
+  end if;
+  -- A list under another name is also replaced if one of its schedules has changed. The name of an
+  -- application may differ between two versions of its code.
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (application collate "C", digest)
+    and (d.schedules && changed collate "C"
+      or d.application = application collate "C"
+        and coalesce(d.queues && queues collate "C", true));
+  insert into schedule_declaration as d values (application, digest, queues, names)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+  delete from schedule_declaration d where d.replaced_at < clock - interval '30 days';
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
+end
+$$;
+
+comment on function declare_schedules is
+  'Creates or updates all schedules of an application, and finds those that it declared earlier '
+  'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
+  'Applications with the same name are distinct if both pass queues and have none in common. '
+  'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
+  'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
+  '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
+  'another replaced less than an hour ago changes nothing, and each schedule that differs is '
+  'refused. After that hour, or with force, the list applies and the outcome is reverted. '
+  'Errors: those of schedule; 25001 above READ COMMITTED.';

@@ -1,0 +1,21 @@
+-- schedule_declaration: the lists of schedules that applications have declared. A list that is here
+-- and has been replaced identifies a worker that runs older code.
+create table schedule_declaration (
+  application text collate "C" not null,
+  digest bytea not null,
+  queues text[] collate "C",
+  schedules text[] collate "C" not null,
+  replaced_at timestamptz,
+  refused_at timestamptz,
+  primary key (application, digest)
+);
+
+comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
+comment on column schedule_declaration.application is 'Name of the application.';
+comment on column schedule_declaration.digest is 'Hash of the definitions and the queues.';
+comment on column schedule_declaration.queues is 'Queues of the application; null if not given.';
+comment on column schedule_declaration.schedules is 'Names of the schedules.';
+comment on column schedule_declaration.replaced_at is
+  'When another list replaced this one; null while it is in force.';
+comment on column schedule_declaration.refused_at is
+  'When this list was last declared without effect; null while it is in force.';

@@ -1,0 +1,191 @@
+"""The schedules and queues that a worker declares at start-up, also during a rollout."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+
+import pytest
+from psycopg.conninfo import make_conninfo
+
+from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker, testing
+from pgq_sql.tasks import Tasks
+from support import upgrade
+
+OLD, NEW = "0 0 29 2 *", "0 1 29 2 *"
+
+
+def noop() -> None:
+    pass
+
+
+def application(client, schedules, queue="q", name=None):
+    tasks = Tasks(client, application=name)
+    task = tasks.task(queue=queue)(noop)
+    for schedule, cron in schedules.items():
+        tasks.schedule(task.prepare(), name=schedule, cron=cron)
+    return tasks
+
+
+@pytest.fixture
+def start(client, caplog):
+    """Starts a worker of some version of the tasks, and returns its warnings by schedule."""
+
+    def run(crons, queue="q", name=None, client=client, **options):
+        caplog.clear()
+        application(client, crons, queue, name).worker(**options).run(until_idle=True)
+        lines = [line.split(maxsplit=2) for line in caplog.messages if line.startswith("schedule ")]
+        return {name.rstrip(":"): text for _, name, text in lines}
+
+    return run
+
+
+@pytest.fixture
+def limited(as_role):
+    """A client with the capabilities that schedules require."""
+    info = as_role("producer", "worker").info
+    with Client(make_conninfo(info.dsn, password=info.password)) as client:
+        yield client
+
+
+def stored(conn):
+    return dict(conn.execute("select name, cron from pgq_sql.schedules"))
+
+
+def findings(client):
+    return [one.finding for one in client.doctor() if "schedule" in one.finding]
+
+
+def test_removed_schedule_is_reported_and_pruned(start, client, conn, limited):
+    client.create_queue("other")
+    client.schedule("manual", "q", cron=OLD)
+    start({"foreign": OLD}, queue="other")
+    start({"named": OLD}, name="billing")
+    start({"a": OLD}, client=limited)
+    assert start({})["a"].startswith("the code no longer declares it")
+    assert "a" in stored(conn)
+    assert findings(client) == ["undeclared schedule"]
+    assert list(start({}, client=limited, prune_schedules=True)) == ["a"]
+    assert set(stored(conn)) == {"manual", "foreign", "named"}
+    assert findings(client) == []
+
+
+def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
+    old = {"changed": OLD, "removed": OLD, "same": OLD}
+    new = {"changed": NEW, "added": NEW, "same": OLD}
+    start(old)
+    start(new, prune_schedules=True)
+    warnings = start(old, prune_schedules=True)
+    assert set(warnings) == {"added", "changed", "removed"}
+    assert all("--force-schedules" in text for text in warnings.values())
+    assert (stored(conn), findings(client)) == (new, ["refused schedules"])
+    assert start(new) == {}
+    start(old, prune_schedules=True, force_schedules=True)
+    start(new, prune_schedules=True)
+    assert stored(conn) == old
+
+
+def test_later_rollback_applies_with_a_warning(start, conn):
+    start({"a": OLD})
+    start({"a": NEW})
+    conn.execute(
+        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '1 h'::interval"
+    )
+    assert start({"a": OLD})["a"].startswith("reverted")
+    assert stored(conn) == {"a": OLD}
+
+
+def test_direct_call_is_noticed_and_never_pruned(start, client, conn):
+    start({"a": OLD, "b": OLD})
+    client.schedule("a", "q", cron=NEW)
+    assert findings(client) == ["overwritten schedule"]
+    assert "changed by hand" in start({"a": OLD}, prune_schedules=True)["a"]
+    client.schedule("b", "q", cron=OLD)
+    assert findings(client) == ["overwritten schedule"]
+    client.unschedule("a")
+    client.schedule("a", "q", cron=NEW)
+    assert start({}, prune_schedules=True) == {}
+    assert stored(conn) == {"a": NEW, "b": OLD}
+
+
+def test_old_worker_with_other_queues_is_refused(client, conn):
+    client.create_queue("r")
+    for queues, cron in (["q"], OLD), (["q", "r"], NEW), (["q"], OLD):
+        schedules = [Schedule("a", "q", cron=cron)]
+        Worker(client, dict.fromkeys(queues, print), schedules=schedules).run(until_idle=True)
+    assert stored(conn) == {"a": NEW}
+
+
+def test_further_schedules_do_not_belong_to_the_tasks(start, conn):
+    start({}, schedules=[Schedule("extra", "q", cron=OLD)])
+    assert start({}, prune_schedules=True) == {}
+    assert stored(conn) == {"extra": OLD}
+
+
+def test_declared_schedule_equals_a_direct_call(client):
+    day = timedelta(days=1, microseconds=1000)
+    arguments = {"name": "a", "queue": "q", "every": day, "payload": None, "keep_done": day}
+    arguments |= {"retry_jitter": (0.5, 1.0), "retry_factor": 2, "headers": {"k": [1, 2]}}
+    client.schedule(**arguments)
+    assert [row.outcome for row in client.declare_schedules("x", [arguments])] == ["unchanged"]
+    with pytest.raises(InvalidArgument, match="name of its own"):
+        client.declare_schedules("x", [arguments, arguments])
+
+
+@pytest.mark.full
+def test_older_schema_has_schedules_queues_and_progress(server, start, caplog):
+    def handler(job):
+        assert job.get_progress() is None
+        assert job.set_progress(1)
+        raise ValueError
+
+    with upgrade.installed(server, "0001") as name, Client(server.dsn(name, server.owner)) as old:
+        start({"a": OLD}, client=old, create_queues=True, prune_schedules=True)
+        assert "prune_schedules has no effect" in caplog.text
+        assert old.unschedule("a")
+        job_id = old.enqueue("q").job_id
+        testing.drain(old, {"q": handler}, limit=1)
+        assert old.get_job(job_id).progress == 1
+
+
+def test_tasks_create_their_queues(client, conn):
+    tasks = application(client, {}, "mail")
+    tasks.queue("mail", max_attempts=2, dead_letter_queue="undeliverable")
+    tasks.queue("q", max_attempts=99)
+    with pytest.raises(QueueNotFound) as caught:
+        tasks._tasks["noop"].enqueue()
+    assert "create_queues()" in caught.value.hint
+    assert tasks.create_queues() == ["undeliverable", "mail"]
+    assert asyncio.run(tasks.async_create_queues()) == []
+    attempts = dict(conn.execute("select queue, max_attempts from pgq_sql.queues"))
+    assert attempts == {"mail": 2, "q": 5, "undeliverable": 5}
+    assert tasks.queues == ["mail"]
+    with pytest.raises(TypeError, match="unknown queue setting attempts"):
+        tasks.queue("x", attempts=1)
+    tasks.queue("undeliverable", dead_letter_queue="mail")
+    with pytest.raises(InvalidArgument, match="cycle"):
+        tasks.create_queues()
+
+
+def test_concurrent_workers_create_named_queues(client, conn):
+    def run(create):
+        options = {"schedules": [Schedule("a", "ticks", cron=OLD)], "create_queues": create}
+        return Worker(client, {"new": print, "tenant.*": print}, **options).run(until_idle=True)
+
+    with pytest.raises(QueueNotFound) as caught:
+        run(False)
+    assert "--create-queues" in caught.value.hint
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(run, [True] * 3))
+    assert {name for (name,) in conn.execute("select queue from pgq_sql.queues")} == {
+        "new",
+        "q",
+        "ticks",
+    }
+
+
+def test_only_a_missing_queue_requires_the_admin_capability(start, limited):
+    start({}, client=limited, create_queues=True)
+    with pytest.raises(NotAllowed, match="may not create queue new"):
+        start({}, "new", client=limited, create_queues=True)
+    with pytest.raises(NotAllowed, match="may not create queue new"):
+        application(limited, {}, "new").create_queues()
