@@ -211,7 +211,11 @@ class Worker(_Worker):
     handlers are fast. `worker` is the label stored with each claim. `drain_timeout` is the time
     that running handlers get after `stop`. `listener_dsn` lets the listener bypass a pooler that
     does not support LISTEN, and `listen=False` turns the listener off. `schedules` are created or
-    updated at start-up; other schedules are not changed, and paused ones stay paused.
+    updated at start-up, and paused ones stay paused.
+
+    `prune_schedules` deletes the schedules that the application declared earlier but no longer has.
+    A worker whose schedules were replaced in the last hour applies them only with
+    `force_schedules`. `create_queues` creates the missing queues at start-up.
 
     A handler that does not stop after its timeout is abandoned, and another thread takes its place.
     With more than `max_abandoned` such handlers, the worker logs an error and reports unhealthy.
