@@ -2,6 +2,7 @@
 
 Every test is either quick (`make test`) or full (`make test-full`). A test of either kind can also
 be versioned (`make test-versioned`), which means that CI repeats it on a second server version.
+Likewise, CI repeats the tests of `make test-python` on a second Python version.
 """
 
 import re
@@ -10,7 +11,7 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1] / "python"
 
-NAMES = ("quick", "full", "versioned")
+NAMES = ("quick", "full", "versioned", "python")
 
 FULL = (
     "docs",
@@ -62,12 +63,29 @@ VERSIONED = (
 The marker `one_version` leaves out a case whose SQL another case of the same test also runs.
 """
 
+PYTHON = (
+    "handlers",
+    "integrations/test_logging_setups.py",
+    "integrations/test_task_arguments.py",
+    "integrations/test_task_definitions.py",
+    "integrations/test_tasks.py",
+    "worker/test_async_worker.py",
+    "worker/test_processes.py",
+    "worker/test_tracebacks.py",
+)
+"""Tests of annotations, asyncio, child processes, context variables and tracebacks.
+
+They may import only the packages of the extra `dev-python`.
+"""
+
 _READS_THE_VERSION = re.compile(r"\bserver[._]version")
 
 
 def includes(target, item):
     """Return whether a collected test belongs to the target."""
     marker = item.get_closest_marker
+    if target == "python":
+        return may_include(target, item.path)
     if target == "versioned":
         return may_include(target, item.path) and not marker("one_version")
     if _is_below(item.path, FULL):
@@ -80,6 +98,8 @@ def includes(target, item):
 @cache
 def may_include(target, file):
     """Return whether a file can have tests of the target. The others need not be imported."""
+    if target == "python":
+        return _is_below(file, PYTHON)
     source = file.read_text("utf-8")
     if target == "versioned":
         return _is_below(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))

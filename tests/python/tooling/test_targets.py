@@ -10,7 +10,7 @@ QUICK = "pytest.mark.quick"
 
 
 def test_the_listed_paths_exist():
-    listed = (*targets.FULL, *targets.VERSIONED)
+    listed = (*targets.FULL, *targets.VERSIONED, *targets.PYTHON)
     assert [path for path in listed if not (targets.TESTS / path).exists()] == []
 
 
@@ -24,6 +24,7 @@ def test_the_listed_paths_exist():
         ("install", QUICK, "quick", {"quick"}),
         # The quick target does not import this file, so the full target must run the test.
         ("install", "a marker imported from elsewhere", "quick", {"full"}),
+        ("handlers", "", None, {"quick", "python"}),
         ("races", "", None, {"quick", "versioned"}),
         ("races", "", "one_version", {"quick"}),
         ("new", "if server.version < 170000:", None, {"quick", "versioned"}),
