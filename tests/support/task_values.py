@@ -75,6 +75,16 @@ class OneOf(BaseModel):
         return self
 
 
+class Numbers(BaseModel):
+    first: int
+    second: int = 2
+
+    @model_validator(mode="before")
+    @classmethod
+    def parse(cls, values):
+        return {key: int(one) for key, one in values.items()}
+
+
 class Refund(BaseModel):
     dry_run: bool = Field(False, exclude=True)
     _approved: bool = PrivateAttr(False)
@@ -121,6 +131,8 @@ EXACT = [
     (list[Pet], [Dog(), Cat(kind="cat")]),
     (frozenset[Point], frozenset({Point(x=1), Point(y=2), Point()})),
     (OneOf, OneOf(weeks=2)),
+    (tuple[Event, set[Point], OneOf], (Event(), {Point()}, OneOf(days=1))),
+    (Numbers, Numbers(first="1")),
     (Refund, Refund()),
     (Measurement, Measurement(estimate=0.1 + 0.2, exact=Decimal("0.30000000000000004"))),
     (Patches, Patches([Patch(), Patch(tags=[])])),

@@ -30,19 +30,23 @@ class Omit(Enum):
     NONES = auto()
     NOTHING = auto()
     DEFAULTS = auto()
+    DEFAULTS_AND_LIST = auto()
+    """Also omit the list under `KEY`, for a validator that rejects unknown keys."""
 
 
 def record(value: object, data: object, omit: Omit) -> None:
     """Change `data`, the JSON value for `value`, so that it shows the fields that are not set."""
-    for model, stored in _models(value, data, in_sets=omit is Omit.DEFAULTS):
+    for model, stored, in_set in _models(value, data):
         kind, given = type(model), model.__pydantic_fields_set__
-        can_list = omit is not Omit.DEFAULTS and _ignores_unknown_keys(model)
+        can_list = (
+            omit is not Omit.DEFAULTS_AND_LIST and not in_set and _ignores_unknown_keys(model)
+        )
         listed = []
         for name, field in kind.__pydantic_fields__.items():
             if name in given or (key := field.serialization_alias or name) not in stored:
                 continue
-            wanted = not can_list or (omit is Omit.NONES and stored[key] is None)
-            if wanted and can_omit(model, name):
+            wanted = omit is Omit.DEFAULTS or (omit is Omit.NONES and stored[key] is None)
+            if (wanted or not can_list) and can_omit(model, name):
                 del stored[key]
             elif can_list:
                 listed.append(name)
@@ -52,8 +56,9 @@ def record(value: object, data: object, omit: Omit) -> None:
 
 def restore(value: object, data: object) -> None:
     """Mark the fields that `data` lists as not set in `value`, which was decoded from it."""
-    for model, stored in _models(value, data, in_sets=False):
-        if isinstance(names := stored.get(KEY), list) and _ignores_unknown_keys(model):
+    for model, stored, in_set in _models(value, data):
+        names = stored.get(KEY)
+        if isinstance(names, list) and not in_set and _ignores_unknown_keys(model):
             model.__pydantic_fields_set__.difference_update(map(str, names))
 
 
@@ -73,9 +78,9 @@ def _ignores_unknown_keys(model: BaseModel) -> bool:
 
 
 def _models(
-    value: Any, data: object, *, in_sets: bool
-) -> Iterator[tuple[BaseModel, dict[str, Any]]]:
-    """Yield each model in a value with its JSON object.
+    value: Any, data: object, in_set: bool = False
+) -> Iterator[tuple[BaseModel, dict[str, Any], bool]]:
+    """Yield each model in a value with its JSON object, and whether it is inside a set.
 
     A set has the order of its JSON array only in the process that encodes it.
     """
@@ -84,16 +89,15 @@ def _models(
         if value.__pydantic_root_model__:
             pairs = [(value.__dict__.get("root"), data)]
         elif isinstance(data, dict):
-            yield value, data
+            yield value, data, in_set
             pairs = [
                 (value.__dict__.get(name), data.get(field.serialization_alias or name))
                 for name, field in type(value).__pydantic_fields__.items()
             ]
             pairs += [(one, data.get(key)) for key, one in (value.__pydantic_extra__ or {}).items()]
     elif isinstance(data, list):
-        if isinstance(value, list | tuple | deque) or (
-            in_sets and isinstance(value, set | frozenset)
-        ):
+        in_set = in_set or isinstance(value, set | frozenset)
+        if isinstance(value, list | tuple | deque | set | frozenset):
             pairs = zip(value, data, strict=False)
     elif isinstance(data, dict):
         if is_dataclass(value):
@@ -109,4 +113,4 @@ def _models(
             ]
     for one, stored in pairs:
         if isinstance(stored, dict | list):
-            yield from _models(one, stored, in_sets=in_sets)
+            yield from _models(one, stored, in_set)
