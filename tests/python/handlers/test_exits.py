@@ -12,6 +12,18 @@ from support.modes import MODES
 from support.servers import wait_until
 
 
+@pytest.fixture(autouse=True)
+def no_late_reports(monkeypatch):
+    """A task that ends with its loop is logged when Python deletes it, in any later test."""
+    create = asyncio.BaseEventLoop.__init__
+
+    def create_silent(loop):
+        create(loop)
+        loop.set_exception_handler(lambda *_: None)
+
+    monkeypatch.setattr(asyncio.BaseEventLoop, "__init__", create_silent)
+
+
 async def leave(kind):
     raise {"exit": SystemExit(0), "interrupt": KeyboardInterrupt()}[kind]
 
@@ -97,6 +109,7 @@ class TestSharedLoop:
     def test_a_loop_that_ends_fails_its_calls_and_is_replaced(self, caplog):
         async def end():
             loop = asyncio.get_running_loop()
+            loop.set_exception_handler(lambda *_: None)
             loop.run_forever = lambda: 1 / 0
             loop.stop()
             await loop.create_future()
