@@ -36,14 +36,14 @@ from .._handlers._error_text import error_text
 from .._handlers._held_job import HeldJob, Lost, TransactionState
 from .._handlers._invoke import call_handler
 from .._handlers._jobs import batch_of, job_factory
-from .._handlers._outcome_log import ended_by, log_failures
+from .._handlers._outcome_log import log_failures
 from .._handlers._settlements import Settlement, from_unreadable
 from .._runners._loops import run_resuming
 from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._encoded import Encoded
 from .._runtime._exit import event_loop, limit_exit
-from .._runtime._failures import log_failure, new_thread
+from .._runtime._failures import ended_by, log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._signals import STOP_SIGNALS, handle_signals
 from .._runtime._timings import TIMINGS
