@@ -20,7 +20,7 @@ _CHANGED = ": conversion to JSON and back changes the value"
 
 
 class Comparison:
-    """Compares values of the type that a pydantic core schema describes."""
+    """Compares values of the type that a core schema describes, or JSON values if it is None."""
 
     def __init__(self, schema: object) -> None:
         self._schema = schema
@@ -31,7 +31,7 @@ class Comparison:
         """Return the path and the kind of the difference, without the value, or None."""
         kind = type(sent)
         if kind is not type(arrived):
-            if not self._may_arrive_as(sent, type(arrived)):
+            if not self._may_arrive_as(sent, arrived):
                 return f": {kind.__name__} would arrive as {type(arrived).__name__}"
         elif kind in _PLAIN:
             return None if sent == arrived else _CHANGED
@@ -57,9 +57,13 @@ class Comparison:
             )
         return self._of_objects(sent, arrived)
 
-    def _may_arrive_as(self, sent: object, kind: type) -> bool:
+    def _may_arrive_as(self, sent: object, arrived: object) -> bool:
         """Return whether a value of another class is what the annotation asks for."""
-        if isinstance(sent, BaseModel | bool) or is_dataclass(sent):
+        kind = type(arrived)
+        if type(sent) in _PLAIN:
+            # A dataclass does not validate its fields, so a `float` field may hold an integer.
+            return self._schema is not None and (sent == arrived) is True
+        if isinstance(sent, BaseModel) or is_dataclass(sent):
             return False
         if isinstance(sent, tuple | deque) and kind is list:
             return any(one in (Sequence, typing.Sequence) for one, _ in _classes(self._schema))
@@ -100,7 +104,7 @@ class Comparison:
         for name, one in (sent.__pydantic_private__ or {}).items():
             if self.difference(one, (arrived.__pydantic_private__ or {}).get(name, _MISSING)):
                 return f".{name}: a private attribute is not stored"
-        if not sent.__pydantic_root_model__:
+        if _dumps_its_fields(sent):
             for name in arrived.__pydantic_fields_set__ - sent.__pydantic_fields_set__:
                 if name in declared and can_omit(sent, name):
                     return f".{name}: the field is not set, but would arrive as set"
@@ -115,6 +119,12 @@ class Comparison:
         elif _has_no_eq(type(sent)) or not isinstance(same := sent == arrived, bool):
             self.incomplete = same = True
         return None if same else _CHANGED
+
+
+def _dumps_its_fields(model: BaseModel) -> bool:
+    """Return whether `exclude_unset` has an effect on the model's own fields."""
+    serializers = model.__pydantic_decorators__.model_serializers.values()
+    return not model.__pydantic_root_model__ and all(one.info.mode == "wrap" for one in serializers)
 
 
 def _has_no_eq(kind: Any) -> bool:

@@ -4,6 +4,7 @@ import json
 import threading
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Sequence
+from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from functools import partial
@@ -13,7 +14,15 @@ from uuid import UUID
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from pydantic import AfterValidator, BaseModel, Field, PrivateAttr, SecretStr
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    Field,
+    PrivateAttr,
+    SecretStr,
+    model_serializer,
+    model_validator,
+)
 
 from pgq_sql import Client, InvalidArgument, ResultNotKept
 from pgq_sql.tasks import Tasks
@@ -70,6 +79,24 @@ class Careless(BaseModel):
     name: str = None
 
 
+@dataclass
+class Weight:
+    kilograms: float
+
+
+class Version(BaseModel):
+    major: int = 1
+
+    @model_serializer
+    def to_text(self):
+        return f"v{self.major}"
+
+    @model_validator(mode="before")
+    @classmethod
+    def from_text(cls, value):
+        return {"major": value[1:]} if isinstance(value, str) else value
+
+
 class StrictEvent(Event, extra="forbid"):
     pass
 
@@ -78,6 +105,8 @@ def test_values_arrive_as_the_annotation_reads_them(client):
     event = StrictEvent()
     cases = [
         (float, 1, 1.0),
+        (Weight, Weight(1), Weight(1.0)),
+        (Version, Version(), Version(major=1)),
         (float, -0.0, 0.0),
         (str, Colour.RED, "red"),
         (Any, {"colour": Colour.RED}, {"colour": "red"}),
