@@ -11414,7 +11414,7 @@ declare
   clock timestamptz;
   replaced_at timestamptz;
   refused boolean;
-  changed text[] := '{}';
+  changed text[] := array[]::text[];
   item record;
 begin
   perform _check_caller('declare_schedules');

@@ -26,7 +26,7 @@ declare
   clock timestamptz;
   replaced_at timestamptz;
   refused boolean;
-  changed text[] := '{}';
+  changed text[] := array[]::text[];
   item record;
 begin
   perform _check_caller('declare_schedules');

@@ -123,7 +123,7 @@ class ProgressWriter:
                     self._write([one], timeout)
         else:
             for one, row in zip(entries, rows, strict=True):
-                if row.outcome == "progress too large":
+                if str(row.outcome) == "progress too large":
                     self._drop([one], "too large")
             self._forget(entries)
 

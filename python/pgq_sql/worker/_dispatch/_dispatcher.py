@@ -312,13 +312,12 @@ class Dispatcher:
                 return
         if not poller.failure_logged:
             poller.failure_logged = True
-            log.error("queue %s: cannot claim: %s", poller.name, one_line(error))
+            hint = f". {CREATE_HINT}" if isinstance(error, QueueNotFound) else ""
+            log.error("queue %s: cannot claim: %s%s", poller.name, one_line(error), hint)
             if isinstance(error, QueueNotFound) and self._options.find_shard:
                 log.error(
                     "queue %s: if it has moved to another shard, restart the worker", poller.name
                 )
-            elif isinstance(error, QueueNotFound):
-                log.info("queue %s is missing. %s", poller.name, CREATE_HINT)
 
     def claim_later(self, request: ClaimRequest) -> None:
         """Poll the queue again as soon as the backoff ends."""
