@@ -83,6 +83,11 @@ def pytest_ignore_collect(collection_path, config):
     target = _target(config)
     if target and collection_path.match("test_*.py"):
         return not targets.may_include(target, collection_path) or None
+    if target == "python" and collection_path.parent == targets.TESTS and collection_path.is_dir():
+        # The conftest.py of another folder may import packages that this target does not install.
+        return (
+            all(path.partition("/")[0] != collection_path.name for path in targets.PYTHON) or None
+        )
     return None
 
 
