@@ -217,6 +217,10 @@ class Worker(_Worker):
     A worker whose schedules were replaced in the last hour applies them only with
     `force_schedules`. `create_queues` creates the missing queues at start-up.
 
+    Workers take turns to call `sweep` once per `sweep_interval`. Each reports its state every
+    `report_interval`, which is at most an hour. None turns either off. A lease is renewed every
+    `renew_interval`: by default after a third of the lease, and at the latest after two thirds.
+
     A handler that does not stop after its timeout is abandoned, and another thread takes its place.
     With more than `max_abandoned` such handlers, the worker logs an error and reports unhealthy.
 
@@ -269,7 +273,7 @@ class Worker(_Worker):
         exit waits for threads only until `drain_timeout` has passed.
 
         With `until_idle=True`, also return when no job is ready or running. The worker does not
-        wait for jobs that are due later.
+        wait for jobs that are due later. If a sweep is due, it waits up to 15 seconds for that.
         """
         with exit_as_error(signals), handle_signals(self._on_signal) if signals else nullcontext():
             client, options = self._locate(self._client)
