@@ -7,7 +7,6 @@ import sys
 import pytest
 
 from pgq_sql import Consumer, Report, Worker
-from pgq_sql.metrics import timed
 from support import middleware_app as app
 from support import process_app
 from support.install_methods import pgq
@@ -22,7 +21,7 @@ def results(conn):
 
 
 def test_closures_share_the_childs_module(client, conn):
-    handler = app.tagged("outer", app.LOCK)(timed(app.Forward(app.tagged("in")(app.count_calls))))
+    handler = app.tagged("outer", app.LOCK)(app.Forward(app.tagged("in")(app.count_calls)))
     client.enqueue_many("q", [1, 2])
     Worker(client, {"q": Consumer(handler)}, processes=1).run(until_idle=True)
     assert results(conn) == [[[2 * n, "in", n, False], "outer", n, True] for n in (1, 2)]
