@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
+from psycopg import capabilities
 from psycopg.errors import InvalidSqlStatementName, ReadOnlySqlTransaction
 
 from ..errors import VersionMismatch
@@ -111,7 +112,10 @@ def may_repeat(error: BaseException | None) -> bool:
     """Return whether a session refused a call, which therefore changed nothing.
 
     A router passes on a shard's error with RAISE, and other shards may have committed by then.
+    Before libpq 17, psycopg may send DEALLOCATE after a call has committed, and raises its error.
     """
+    if isinstance(error, InvalidSqlStatementName) and not capabilities.has_send_close_prepared():
+        return False
     return isinstance(error, REFUSALS) and error.diag.source_function != "exec_stmt_raise"
 
 

@@ -144,13 +144,18 @@ def test_the_callers_connection_is_left_alone(client, conn):
     assert backend(client) == own
 
 
-def test_a_lost_prepared_statement(database, client):
+@pytest.mark.parametrize("old_libpq", [False, True])
+def test_a_lost_prepared_statement(database, client, monkeypatch, old_libpq):
+    monkeypatch.setattr(psycopg.capabilities, "has_send_close_prepared", lambda: not old_libpq)
     options = {"prepare_threshold": 0, "autocommit": True}
     with ConnectionPool(database, min_size=1, kwargs=options) as pool:
         producer = Client(pool)
         producer.enqueue("q")
         with pool.connection() as conn:
             conn.pgconn.exec_(b"deallocate all")
+        if old_libpq:
+            with pytest.raises(psycopg.errors.InvalidSqlStatementName):
+                producer.enqueue("q")
         producer.enqueue("q")
     assert len(client.list_jobs()) == 2
 
