@@ -4,6 +4,7 @@ import json
 
 import pytest
 from psycopg.conninfo import make_conninfo
+from psycopg_pool import ConnectionPool
 
 from pgq_sql import BatchConsumer, Client, InvalidJson, Worker, testing
 from pgq_sql.tasks import Tasks, current_job
@@ -51,6 +52,20 @@ def test_transaction_at_a_strict_level_still_acks(client, database):
     dsn = make_conninfo(database, options="-c default_transaction_isolation=serializable")
     with Client(dsn) as strict:
         assert testing.drain(strict, {"q": handler}, reraise=True).acked == 3
+
+
+@pytest.mark.parametrize("level", ["serializable", "read committed"])
+def test_a_pool_without_autocommit_has_the_default_level(client, database, level):
+    client.enqueue("q")
+
+    def handler(job):
+        with job.transaction() as conn:
+            assert not conn.autocommit
+            assert (job.key in job._progress._deferred) == (level == "serializable")
+
+    options = {"options": "-c default_transaction_isolation=" + level.replace(" ", r"\ ")}
+    with ConnectionPool(database, min_size=1, kwargs=options) as pool:
+        assert testing.drain(Client(pool), {"q": handler}, reraise=True).acked == 1
 
 
 def test_locked_row_does_not_block_the_handler(client, conn):

@@ -49,10 +49,22 @@ async def inspect_session(conn: AsyncConnection[Any]) -> Session:
 
 
 async def keeps_snapshot(conn: AsyncConnection[Any]) -> bool:
-    """Return whether a transaction on this idle connection would be above READ COMMITTED."""
+    """Return whether a transaction on this connection would be above READ COMMITTED."""
     if conn.isolation_level is not None:
         return conn.isolation_level > IsolationLevel.READ_COMMITTED
-    return conn.autocommit and not (await inspect_session(conn)).read_committed
+    if conn.autocommit:
+        return not (await inspect_session(conn)).read_committed
+    if conn.pgconn.transaction_status != TransactionStatus.IDLE:
+        return True  # the pool has begun a transaction, whose level is unknown
+    await conn.set_autocommit(True)
+    try:
+        return await keeps_snapshot(conn)
+    finally:
+        try:
+            await conn.set_autocommit(False)
+        except Error:
+            # The query was interrupted. A pool must not reuse the changed connection.
+            await conn.close()
 
 
 def is_behind_pooler(conn: AsyncConnection[Any]) -> bool:

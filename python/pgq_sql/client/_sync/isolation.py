@@ -49,10 +49,22 @@ def inspect_session(conn: Connection[Any]) -> Session:
 
 
 def keeps_snapshot(conn: Connection[Any]) -> bool:
-    """Return whether a transaction on this idle connection would be above READ COMMITTED."""
+    """Return whether a transaction on this connection would be above READ COMMITTED."""
     if conn.isolation_level is not None:
         return conn.isolation_level > IsolationLevel.READ_COMMITTED
-    return conn.autocommit and not (inspect_session(conn)).read_committed
+    if conn.autocommit:
+        return not (inspect_session(conn)).read_committed
+    if conn.pgconn.transaction_status != TransactionStatus.IDLE:
+        return True  # the pool has begun a transaction, whose level is unknown
+    conn.set_autocommit(True)
+    try:
+        return keeps_snapshot(conn)
+    finally:
+        try:
+            conn.set_autocommit(False)
+        except Error:
+            # The query was interrupted. A pool must not reuse the changed connection.
+            conn.close()
 
 
 def is_behind_pooler(conn: Connection[Any]) -> bool:
