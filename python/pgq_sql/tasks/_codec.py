@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from decimal import Decimal
+from functools import partial
 from types import GenericAlias, NoneType
 from typing import Any
 
@@ -43,8 +44,9 @@ _HINT = (
 class Field:
     """Converts one argument or result. Errors omit the value, which may be confidential."""
 
-    def __init__(self, label: str, annotation: object) -> None:
+    def __init__(self, label: str, annotation: object, *, tuples_as_lists: bool = False) -> None:
         self.label = label
+        self._comparison = partial(Comparison, tuples_as_lists=tuples_as_lists)
         self._annotation = annotation
         # pydantic rejects a configuration for a model, but accepts one for a list of models.
         container: Any = GenericAlias(list, (annotation,))
@@ -111,11 +113,11 @@ class Field:
                 ) from None
 
     def _require_same(self, sent: object, arrived: object) -> None:
-        comparison = Comparison(self._adapter.core_schema)
+        comparison = self._comparison(self._adapter.core_schema)
         found = comparison.difference(sent, arrived)
         if not found and comparison.incomplete:
             # The serializers of the annotation may turn such objects into comparable ones.
-            comparison = Comparison(self._adapter.core_schema)
+            comparison = self._comparison(self._adapter.core_schema)
             dump = self._adapter.dump_python
             dumps = [dump([one], round_trip=True, warnings=False)[0] for one in (sent, arrived)]
             found = comparison.difference(*dumps)
@@ -149,7 +151,10 @@ class Codec:
             key: Field(f"{label}: argument {key}", hints.get(key, Any))
             for key in self._signature.parameters
         }
-        self.result = Field(f"{label}: result", hints["return"]) if "return" in hints else None
+        self.result: Field | None = None
+        if "return" in hints:
+            # Rejecting a result loses it, whereas a list loses none of a tuple's items.
+            self.result = Field(f"{label}: result", hints["return"], tuples_as_lists=True)
         self.returns_value = hints.get("return") is not NoneType
 
     def encode(

@@ -22,8 +22,9 @@ _CHANGED = ": conversion to JSON and back changes the value"
 class Comparison:
     """Compares values of the type that a core schema describes, or JSON values if it is None."""
 
-    def __init__(self, schema: object) -> None:
+    def __init__(self, schema: object, *, tuples_as_lists: bool = False) -> None:
         self._schema = schema
+        self._tuples_as_lists = tuples_as_lists
         self.incomplete = False
         """Whether a value contained objects that `==` cannot compare."""
 
@@ -44,7 +45,7 @@ class Comparison:
                 return ": the maxlen of a deque cannot be stored"
             return self._first(zip(range(len(sent)), sent, arrived, strict=True))
         if isinstance(sent, Mapping):
-            if isinstance(sent, OrderedDict) and list(sent) != list(arrived):
+            if isinstance(arrived, OrderedDict) and list(sent) != list(arrived):
                 return ": jsonb does not keep the order of keys; send a list of pairs"
             return self._of_members(sent, arrived) or self._of_values(sent, sent, arrived)
         if isinstance(sent, set | frozenset):
@@ -65,6 +66,8 @@ class Comparison:
             return self._schema is not None and (sent == arrived) is True
         if isinstance(sent, BaseModel) or is_dataclass(sent):
             return False
+        if self._tuples_as_lists and isinstance(sent, tuple) and kind is list:
+            return True
         if isinstance(sent, tuple | deque) and kind is list:
             return any(one in (Sequence, typing.Sequence) for one, _ in _classes(self._schema))
         if isinstance(sent, Enum) and (type(sent), True) in _classes(self._schema):

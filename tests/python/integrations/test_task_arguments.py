@@ -112,6 +112,7 @@ def test_values_arrive_as_the_annotation_reads_them(client):
         (Any, {"colour": Colour.RED}, {"colour": "red"}),
         (Any, defaultdict(list, b=[], a=[]), {"a": [], "b": []}),
         (dict[str, int], OrderedDict(b=1, a=2), {"a": 2, "b": 1}),
+        (dict, {"row": OrderedDict(b=1, a=2)}, {"row": {"a": 2, "b": 1}}),
         (Sequence[int], (1, 2), [1, 2]),
         (Annotated[str, AfterValidator(str.strip)], " a ", "a"),
         (Careless, Careless(), Careless()),
@@ -177,6 +178,18 @@ def test_a_result_that_would_change_is_not_stored(client, caplog):
     assert "result.dry_run: an excluded field" in caplog.text
     with pytest.raises(ResultNotKept):
         job.result(0)
+
+
+def test_a_result_keeps_its_tuples_as_lists(client):
+    tasks = Tasks(client)
+
+    @tasks.task(queue="q")
+    def query() -> dict[str, Any]:
+        return {"rows": [(1, "a")]}
+
+    job = query.enqueue()
+    drain(client, tasks, reraise=True)
+    assert job.result(0) == {"rows": [[1, "a"]]}
 
 
 def test_a_schedule_stores_the_exact_arguments(client, conn):
