@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from pgq_sql import Client
+from pgq_sql import Client, Schedule, Worker
 from support import cli
 from support.probes import probe
 from support.servers import wait_until
@@ -108,6 +108,21 @@ def test_the_worker_and_its_children_end_with_the_supervisor(number, client, dat
         process.send_signal(number)
         summaries, _ = process.communicate(timeout=WAIT_TIMEOUT)
     assert summaries.count("claimed") == 2
+
+
+def test_an_edit_of_a_schedule_can_be_undone(client, conn, database, tmp_path):
+    old, new = "0 0 29 2 *", "0 1 29 2 *"
+    for cron in (old, new):
+        schedules = [Schedule("s", "q", cron=cron)]
+        Worker(client, {"q": print}, schedules=schedules).run(until_idle=True)
+    (tmp_path / "plan.py").write_text(
+        f"from pgq_sql import Schedule\nSCHEDULES = [Schedule('s', 'q', cron={old!r})]"
+    )
+    with supervisor(database, tmp_path, "--schedules=plan:SCHEDULES") as process:
+        wait_for_log(tmp_path, "schedule s: ")
+        process.terminate()
+        process.communicate(timeout=WAIT_TIMEOUT)
+    assert conn.execute("select cron from pgq_sql.schedules").fetchall() == [(old,)]
 
 
 def test_watchfiles_is_required(monkeypatch):

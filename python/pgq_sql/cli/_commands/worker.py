@@ -162,6 +162,9 @@ def worker(
         # The other flags have the names of the worker's options.
         names = {one.name for one in fields(options_of(loaded))}
         given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}
+        if reload:
+            # Undoing an edit restores a list of schedules that was replaced a moment ago.
+            given["force_schedules"] = True
         if schedules is not None:
             given["schedules"] = (*periodic, *load_schedules(schedules))
         configure(loaded, label, references, given)
