@@ -1,6 +1,7 @@
 """Logging, structlog and the manual's Sentry recipe work alike in threads and child processes."""
 
 import json
+import logging
 import os
 import re
 import subprocess
@@ -8,6 +9,7 @@ import sys
 
 import pytest
 
+from pgq_sql.worker._process._logs import handle_forwarded
 from support.servers import ROOT
 
 REQUESTS = ("r1", "r2")
@@ -65,3 +67,18 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
         assert event["tags"] == {"service": "shop", request: "yes"}
         crumbs = [one["message"] for one in event["breadcrumbs"]["values"]]
         assert [one for one in crumbs if one.startswith("charging")] == [f"charging {request}"]
+
+
+def test_the_parent_applies_a_further_filter_of_the_same_class(caplog, monkeypatch):
+    class Redact:
+        def __init__(self, secret):
+            self.secret = secret
+
+        def filter(self, record):
+            record.msg = record.msg.replace(self.secret, "***")
+            return True
+
+    monkeypatch.setattr(logging.getLogger("shop"), "filters", [Redact("a"), Redact("hunter2")])
+    values = {"name": "shop", "msg": "a hunter2", "levelno": logging.ERROR}
+    handle_forwarded(json.dumps([values, [Redact.__qualname__], {}, True]))
+    assert caplog.messages == ["a ***"]

@@ -65,7 +65,12 @@ def handle_forwarded(text: str) -> None:
         record.args = tuple(record.args)
     logger = logging.getLogger(record.name)
     remaining = logging.Filterer()
-    remaining.filters = [one for one in logger.filters if _name(one) not in filters]
+    for one in logger.filters:
+        # Several filters may have one name, and those that were added at import come first.
+        if (name := _name(one)) in filters:
+            filters.remove(name)
+        else:
+            remaining.filters.append(one)
     if (accepted := _filter(remaining, record)) is None:
         return
     record = accepted
