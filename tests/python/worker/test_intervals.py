@@ -77,6 +77,7 @@ def test_idle_worker_lets_the_database_sleep(
 ):
     set_timings(monkeypatch, max_short_poll_pause=0.05, first_sweep=0)
     options = {"listen": False, "report_interval": None, "sweep_interval": None}
+    earlier = set(threading.enumerate())
     with running_worker(kind, proxy.dsn, Work(), poll_interval=HOUR, **options) as started:
         wait_until(lambda: started.worker.health().ready, WAIT_TIMEOUT)
         dispatcher = started.worker._dispatcher
@@ -86,7 +87,7 @@ def test_idle_worker_lets_the_database_sleep(
         wait_until(lambda: not proxy.connections, WAIT_TIMEOUT)
         client.enqueue("q")
         # No thread with a timer of its own is left to use the database.
-        names = {thread.name for thread in threading.enumerate()}
+        names = {thread.name for thread in set(threading.enumerate()) - earlier}
         assert not names & {"pgq-listener", "pgq-reporter", "pgq-sweeper"}
         assert (proxy.count(""), proxy.connections) == (statements, 0)
         assert started.worker.health().ready
