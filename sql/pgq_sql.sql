@@ -1161,6 +1161,7 @@ comment on column schedule_option.options is 'The `options` that each tick passe
 create table schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,
+  outline bytea not null,
   queues text[] collate "C",
   schedules text[] collate "C" not null,
   replaced_at timestamptz,
@@ -1171,6 +1172,7 @@ create table schedule_declaration (
 comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
 comment on column schedule_declaration.application is 'Name of the application.';
 comment on column schedule_declaration.digest is 'Hash of the definitions and the queues.';
+comment on column schedule_declaration.outline is 'Like digest, without payloads and headers.';
 comment on column schedule_declaration.queues is 'Queues of the application; null if not given.';
 comment on column schedule_declaration.schedules is 'Names of the schedules.';
 comment on column schedule_declaration.replaced_at is
@@ -11394,6 +11396,8 @@ comment on function _tick_headers is 'Private: adds the schedule name and the ti
 -- Notes:  Code has no version that the database could compare, so the order of the lists is that of
 --         their arrival. A list that arrives again soon after it was replaced comes from a worker
 --         that the rollout has not reached. One that arrives later is a rollback.
+--         Payloads and headers may differ at each start of the same code. They therefore only
+--         distinguish lists whose outline, which is everything else, is in force.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -11411,6 +11415,8 @@ as $$
 declare
   names text[];
   digest bytea;
+  outline bytea;
+  in_force boolean;
   clock timestamptz;
   replaced_at timestamptz;
   refused boolean;
@@ -11434,12 +11440,20 @@ begin
   digest := _json_digest(jsonb_build_array(
     (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
     array(select q from unnest(queues) q order by q collate "C")));
+  outline := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
+    array(select q from unnest(queues) q order by q collate "C")));
 
   lock table schedule_declaration in share row exclusive mode;
   clock := _now();
-  select d.replaced_at into replaced_at
+  in_force := exists (
+    select from schedule_declaration d
+    where d.application = application collate "C" and d.outline = outline
+      and d.replaced_at is null);
+  select max(d.replaced_at) into replaced_at
   from schedule_declaration d
-  where d.application = application collate "C" and d.digest = digest;
+  where d.application = application collate "C" and d.outline = outline
+    and (d.digest = digest or not in_force);
   refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
 
   for item in
@@ -11470,6 +11484,7 @@ begin
         when replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
+        when in_force then 'payload updated'
         else 'updated' end;
       insert into schedule_owner
       select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
@@ -11500,9 +11515,13 @@ begin
 
   if refused then
     update schedule_declaration d set refused_at = clock
-    where d.application = application collate "C" and d.digest = digest and changed <> '{}';
+    where d.application = application collate "C" and d.outline = outline
+      and d.replaced_at = replaced_at and changed <> '{}';
     return;
   end if;
+  update schedule_declaration d set refused_at = null
+  where d.application = application collate "C" and d.outline = outline
+    and d.refused_at is not null and not in_force;
   -- A list under another name is also replaced if one of its schedules has changed. The name of an
   -- application may differ between two versions of its code.
   update schedule_declaration d set replaced_at = clock
@@ -11511,7 +11530,7 @@ begin
     and (d.schedules && changed collate "C"
       or d.application = application collate "C"
         and coalesce(d.queues && queues collate "C", true));
-  insert into schedule_declaration as d values (application, digest, queues, names)
+  insert into schedule_declaration as d values (application, digest, outline, queues, names)
   on conflict on constraint schedule_declaration_pkey do update
   set replaced_at = null, refused_at = null
   where d.replaced_at is not null;
@@ -11526,10 +11545,12 @@ comment on function declare_schedules is
   'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
   'Applications with the same name are distinct if both pass queues and have none in common. '
   'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
+  'payload updated (the list differs from the one in force only in payloads or headers), '
   'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
   '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
   'another replaced less than an hour ago changes nothing, and each schedule that differs is '
   'refused. After that hour, or with force, the list applies and the outcome is reverted. '
+  'Other payloads or headers do not make a replaced list new. '
   'Errors: those of schedule; 25001 above READ COMMITTED.';
 
 -- next_runs: previews the run times of a cron expression or interval.

@@ -3,6 +3,7 @@
 create table schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,
+  outline bytea not null,
   queues text[] collate "C",
   schedules text[] collate "C" not null,
   replaced_at timestamptz,
@@ -13,6 +14,7 @@ create table schedule_declaration (
 comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
 comment on column schedule_declaration.application is 'Name of the application.';
 comment on column schedule_declaration.digest is 'Hash of the definitions and the queues.';
+comment on column schedule_declaration.outline is 'Like digest, without payloads and headers.';
 comment on column schedule_declaration.queues is 'Queues of the application; null if not given.';
 comment on column schedule_declaration.schedules is 'Names of the schedules.';
 comment on column schedule_declaration.replaced_at is

@@ -10,6 +10,7 @@ create sequence last_sweep minvalue -9223372036854775807 start 0;
 create table schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,
+  outline bytea not null,
   queues text[] collate "C",
   schedules text[] collate "C" not null,
   replaced_at timestamptz,

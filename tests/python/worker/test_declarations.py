@@ -84,6 +84,26 @@ def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):
     assert stored(conn) == old
 
 
+@pytest.mark.parametrize("part", ["payload", "headers"])
+def test_volatile_values_do_not_make_an_old_list_new(client, conn, part):
+    def declare(names, value, **options):
+        schedules = [{"name": n, "queue": "q", "cron": OLD, part: {"v": value}} for n in names]
+        rows = client.declare_schedules("app", schedules, prune=True, **options)
+        return [row.outcome for row in rows]
+
+    declare("a", 1)
+    assert declare("a", 2) == ["payload updated"]
+    assert declare("a", 1) == ["refused"]
+    conn.execute(
+        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '1 h'::interval"
+    )
+    assert declare("ab", 3) == ["updated", "created"]
+    assert declare("a", 1) == declare("a", 4) == ["refused", "refused"]
+    assert findings(client) == ["refused schedules"]
+    assert declare("a", 5, force=True) == ["reverted", "pruned"]
+    assert findings(client) == []
+
+
 def test_later_rollback_applies_with_a_warning(start, conn):
     start({"a": OLD})
     start({"a": NEW})

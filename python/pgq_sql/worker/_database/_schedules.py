@@ -17,6 +17,11 @@ from ._access import DatabaseAccess
 _MESSAGES = {
     "created": (logging.INFO, "created or updated"),
     "updated": (logging.INFO, "created or updated"),
+    "payload updated": (
+        logging.WARNING,
+        "its payload or headers changed; if they differ at each start, as a set or the current time"
+        " does, make them constant, or an old worker can undo a change to them",
+    ),
     "pruned": (logging.WARNING, "removed, because the code no longer declares it"),
     "undeclared": (
         logging.WARNING,
@@ -30,8 +35,9 @@ _MESSAGES = {
     "reverted": (logging.WARNING, "reverted to the definition of an earlier deployment"),
     "refused": (
         logging.WARNING,
-        "left as it is, because newer code replaced this worker's schedules less than an hour ago;"
-        " to roll back, use --force-schedules (force_schedules=True in Python)",
+        "not created, changed or removed, because another deployment replaced this worker's"
+        " schedules less than an hour ago; to apply them,"
+        " use --force-schedules (force_schedules=True in Python)",
     ),
 }
 
