@@ -7,6 +7,7 @@ from contextlib import contextmanager
 import psycopg
 from psycopg import sql
 
+from .._db._capabilities import missing_capability
 from .._db._conninfo import with_defaults
 from .._schema import _install
 from ..client import Client
@@ -87,7 +88,7 @@ def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
             call = sql.SQL("select {}.grant_access({}, {})").format(
                 sql.Identifier(schema),
                 sql.Literal(role),
-                sql.Literal(capability),
+                sql.Literal(missing_capability(error, capability)),
             )
             error.hint = f"Ask the schema's owner to run: {call.as_string(conn)}"
         raise

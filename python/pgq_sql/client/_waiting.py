@@ -15,7 +15,10 @@ MIN_PAUSE, MAX_PAUSE = 0.005, 0.5
 
 
 class WaitHook(Protocol):
-    """Is called each time a wait finds its job unfinished. True means: poll again at once."""
+    """Is called each time a wait finds its job unfinished. True means: poll again at once.
+
+    A hook may have a `timeout_hint`, which becomes the hint of `WaitTimeout`.
+    """
 
     def polled(self, job_id: int, has_timeout: bool) -> bool: ...
 
@@ -50,7 +53,10 @@ class Pauses:
         """Return the next pause in seconds, or raise `WaitTimeout`."""
         elapsed = time.monotonic() - self._start
         if elapsed >= self._timeout:
-            raise WaitTimeout(f"job {self._job_id} did not end within {self._timeout:g} s")
+            raise WaitTimeout(
+                f"job {self._job_id} did not end within {self._timeout:g} s",
+                hint=getattr(current_hook(), "timeout_hint", None),
+            )
         return min(max(elapsed / 4, MIN_PAUSE), MAX_PAUSE, self._timeout - elapsed)
 
 

@@ -87,6 +87,11 @@ class Field:
             else:
                 return encoded
         assert first is not None
+        # Validation turns a dict into a model, whose generated defaults then differ each time.
+        found = Comparison(None).difference(value, valid) or ""
+        path, is_dict, model = found.partition(": dict would arrive as ")
+        if is_dict:
+            raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
         raise self._rejection(first) from first.__cause__
 
     def decode(self, value: object) -> Any:

@@ -10,6 +10,7 @@ from functools import cache, partial, update_wrapper
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
+from .._db._capabilities import requires
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
@@ -76,12 +77,14 @@ class TaskJob(Generic[T]):
 
         A finished job has progress only while history keeps it.
         """
-        found = self._clients.sync.get_job(self.job_id)
+        with requires("observer"):
+            found = self._clients.sync.get_job(self.job_id)
         return found and found.progress
 
     async def async_get_progress(self) -> Any:
         """The asyncio version of `get_progress`."""
-        found = await self._clients.async_.get_job(self.job_id)
+        with requires("observer"):
+            found = await self._clients.async_.get_job(self.job_id)
         return found and found.progress
 
     def _require_kept(self, found: JobResult | None) -> None:

@@ -90,6 +90,12 @@ class RunOnWait:
         self._outer = outer
         self._idle_since: dict[int, float] = {}
 
+    @property
+    def timeout_hint(self) -> str | None:
+        if self._calls.worker.with_scheduled:
+            return None
+        return "A drain runs delayed jobs and retries early only with with_scheduled=True."
+
     def polled(self, job_id: int, has_timeout: bool) -> bool:
         calls, outer = self._calls, self._outer
         if calls.worker.closed:

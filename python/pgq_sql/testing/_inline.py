@@ -90,7 +90,7 @@ class InlineWorker:
         self.closed = False
         self._lock = threading.RLock()
         self._limit = limit
-        self._with_scheduled = with_scheduled
+        self.with_scheduled = with_scheduled
         self._reraise = reraise
         self.client = worker._client
         self.consumers: Mapping[str, AnyConsumer] = worker._consumers
@@ -119,7 +119,7 @@ class InlineWorker:
             sent_at = time.monotonic()
             request = self._claim_ready()
             if request is None:
-                if self._with_scheduled and self._promote():
+                if self.with_scheduled and self._promote():
                     continue
                 return None
             (job,) = request.jobs

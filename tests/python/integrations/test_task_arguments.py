@@ -9,7 +9,7 @@ from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from functools import partial
 from typing import Annotated, Any
-from uuid import UUID
+from uuid import UUID, uuid4
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -332,3 +332,17 @@ def test_whatever_enqueue_accepts_arrives_unchanged(client, examples):
             assert list(map(describe, values)) == [describe(value) for _, value in sent]
 
     check()
+
+
+class Generated(BaseModel):
+    id: UUID = Field(default_factory=uuid4)
+
+
+def takes_generated(p: Generated) -> None:
+    pass
+
+
+def test_dict_for_a_model_with_a_generated_default():
+    task = Tasks(Client("host=/nonexistent")).task(queue="q")(takes_generated)
+    with pytest.raises(InvalidArgument, match="argument p: expected Generated, got dict"):
+        task.prepare({})

@@ -55,6 +55,12 @@ def test_jobs_run_only_until_the_awaited_one_has_ended(client):
         ask(client, 1, timeout=0)
 
 
+def test_timeout_names_with_scheduled(client):
+    with drain_on_wait(client, {"q": print}), pytest.raises(WaitTimeout) as raised:
+        ask(client, 1, timeout=0, delay=HOUR)
+    assert "with_scheduled=True" in raised.value.hint
+
+
 def test_reraise(client):
     with (
         drain_on_wait(client, {"q": lambda _: 1 / 0}, reraise=True),

@@ -8,6 +8,7 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker, testing
+from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
 from support import upgrade
 
@@ -102,6 +103,28 @@ def test_volatile_values_do_not_make_an_old_list_new(client, conn, part):
     assert findings(client) == ["refused schedules"]
     assert declare("a", 5, force=True) == ["reverted", "pruned"]
     assert findings(client) == []
+
+
+def test_errors_name_the_missing_capability(as_role, client):
+    def hint(capability, call):
+        info = as_role(capability).info
+        dsn = make_conninfo(info.dsn, password=info.password)
+        with (
+            Client(dsn) as own,
+            pytest.raises(NotAllowed) as raised,
+            grant_hint(dsn, "pgq_sql", "worker"),
+        ):
+            call(own)
+        return raised.value.hint
+
+    def run(queue, **options):
+        return lambda own: Worker(own, {queue: print}, **options).run(until_idle=True)
+
+    assert "'admin'" in hint("worker", run("new", create_queues=True))
+    assert "'producer'" in hint("worker", run("q", schedules=[Schedule("a", "q", cron=OLD)]))
+    assert "'observer'" in hint(
+        "producer", lambda own: Tasks(own).task(queue="q")(noop).enqueue().get_progress()
+    )
 
 
 def test_later_rollback_applies_with_a_warning(start, conn):

@@ -1,6 +1,7 @@
 """The end of a worker's process, and of the processes that its handlers leave behind."""
 
 import os
+import re
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -110,7 +111,7 @@ def terminate(process, conn, tmp_path):
     result = ending(process)
     assert states(conn) == [("ready", 0)]
     assert (tmp_path / f"exited-{process.pid}").exists()
-    assert "exiting with threads still running: " in (tmp_path / "log").read_text()
+    assert re.search("threads still running: .*asyncio_", (tmp_path / "log").read_text())
     return result
 
 

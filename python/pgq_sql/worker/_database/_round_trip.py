@@ -10,6 +10,7 @@ from functools import partial
 
 import psycopg
 
+from ..._db._capabilities import requires
 from ..._db._charsets import UNMAPPED, can_store
 from ..._db._conninfo import Connection
 from ..._db._records import server_encoding
@@ -101,10 +102,11 @@ class RoundTrip:
     def declare(self, queues: Collection[str], options: Options, must_exist: bool) -> None:
         """Create the missing queues if the options ask for that, and declare the schedules."""
         if options.create_queues:
-            create_queues(self._client, queues, options, self._connection)
+            with requires("admin"):
+                create_queues(self._client, queues, options, self._connection)
         if must_exist:
             self._require(queues)
-        with self._connection() as conn:
+        with requires("producer"), self._connection() as conn:
             declare_schedules(self._access, conn, queues, options)
 
     @contextmanager

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, thread
 from contextlib import contextmanager, suppress
 
 from ._log import log
@@ -78,7 +78,9 @@ class _ExitLimit:
     def _interrupt(self, *_: object) -> None:
         if not self._threads_done:
             others = set(threading.enumerate()) - {threading.main_thread()}
-            names = sorted(one.name for one in others if not one.daemon)
+            # Python also waits for the daemon threads of executors.
+            pooled = getattr(thread, "_threads_queues", ())
+            names = sorted(one.name for one in others if not one.daemon or one in pooled)
             log.warning("exiting with threads still running: %s", ", ".join(names))
             raise _Interrupted
         if self._overdue:
