@@ -1775,6 +1775,31 @@ return case when dedup_key is not null or awaited
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
+-- _expiry_error: returns the error text of an attempt whose lease expired.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expiry_error()
+returns text
+language sql
+immutable
+return 'lease expired';
+
+comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
+
+-- _has_side_rows: returns whether a job may have options or state in side tables.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner reduces the row argument to one column.
+create or replace function _has_side_rows(j job)
+returns boolean
+language sql
+immutable
+return j.redrives is not null;
+
+comment on function _has_side_rows is 'Private: returns whether a job may have options or state in side tables.';
+
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
 -- Locks:  none.
@@ -1822,6 +1847,32 @@ end
 $$;
 
 comment on function _job_state is 'Private: returns running, waiting, suspended, scheduled, ready or gone for a job.';
+
+-- _lane_has_side_rows: returns whether the claims of a lane's queue must read side tables.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  These are link, for prerequisites, and queue_option, for max_run_time.
+create or replace function _lane_has_side_rows(l lane)
+returns boolean
+language sql
+immutable
+return l.linked;
+
+comment on function _lane_has_side_rows is 'Private: returns whether the claims of a lane''s queue must read side tables.';
+
+-- _lease_is_revoked: returns whether _lock_limit_usage has revoked a job's expired lease, or null
+-- if the job has no lease.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lease_is_revoked(j job)
+returns boolean
+language sql
+immutable
+return j.lease_until <= j.enqueued_at;
+
+comment on function _lease_is_revoked is 'Private: returns whether _lock_limit_usage has revoked a job''s expired lease, or null if the job has no lease.';
 
 -- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
 --
@@ -1905,6 +1956,19 @@ immutable
 return 2;
 
 comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
+
+-- _may_be_suspect: returns whether a job with this last_error can have a row in suspect.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  This only saves the lookup. A handler can fail with the same text, so the row decides.
+create or replace function _may_be_suspect(last_error text)
+returns boolean
+language sql
+immutable
+return last_error is not distinct from _expiry_error();
+
+comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can have a row in suspect.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
 --
@@ -4790,8 +4854,8 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= case when j.lease_until > j.enqueued_at then j.lease_until else _now() end
-    ), 'lease expired')
+        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+    ), _expiry_error())
     from job j
     where j.id = any (job_ids)
     order by j.id);
@@ -4799,6 +4863,23 @@ end
 $$;
 
 comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
+
+-- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
+--
+-- Locks:  as _add_lane.
+-- Raises: nothing.
+create or replace function _flag_queue_side_rows(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _add_lane(_lane_id(queue_id), linked => true);
+end
+$$;
+
+comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
 --
@@ -5945,7 +6026,7 @@ begin
     insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  if deleted.redrives is not null then
+  if _has_side_rows(deleted) then
     delete from run_limit r where r.job_id = deleted.id and r.token = 0;
   end if;
   return deleted;
@@ -13168,8 +13249,7 @@ declare
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
-    -- Makes claims read the option; see table run_limit.
-    perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
+    perform _flag_queue_side_rows(_set_queue_options.queue_id);
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id
@@ -18804,7 +18884,7 @@ begin
   if failed is not null then
     errors := _expiry_errors(failed);
     overdue := array(
-      select u.id from unnest(failed, errors) u (id, error) where u.error <> 'lease expired');
+      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
     perform _record_errors(failed, errors);
   end if;
   exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
@@ -19520,8 +19600,7 @@ begin
         j.visibility_timeout,
         case when j.settings = target.version then target.visibility_timeout
           else _version_timeout(j.settings) end),
-        -- redrives also flags a job with its own max_run_time; see table run_limit.
-        case when j.redrives is not null or run_time is not null
+        case when _has_side_rows(j) or run_time is not null
           then _start_deadline(j.id, j.token, run_time, clock) end)
     where j.ctid = any (array(
         select x.ctid
@@ -19561,7 +19640,7 @@ begin
     c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
     nullif(c.children, 0)
   from claimed c
-  where not exists (select from claimed a where a.last_error = 'lease expired') or c.id <> all ((
+  where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
     select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
   order by case when together then coalesce(c.resume_at, c.run_at) end,
     case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
@@ -20212,7 +20291,7 @@ begin
   from unnest(state.job_ids, state.tokens) r (id, token)
   cross join lateral (
     select from job j
-    where j.id = r.id and j.token = r.token and j.lease_until > j.enqueued_at
+    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
     offset 0
   ) running;
 
@@ -20712,7 +20791,7 @@ begin
     exists (
       select from lane l
       where l.id between _first_lane(q.id) and _last_lane(q.id)
-        and (l.ordered or l.linked)) as waits
+        and (l.ordered or _lane_has_side_rows(l))) as waits
   into target
   from queue q
   where q.name = claim.queue collate "C" and q.current;
@@ -20743,7 +20822,7 @@ begin
   end if;
 
   if target.waits then
-    select bool_or(l.ordered), bool_or(l.linked) into ordered, linked
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
     from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
@@ -20770,8 +20849,7 @@ begin
         j.visibility_timeout,
         case when j.settings = target.version then target.visibility_timeout
           else _version_timeout(j.settings) end),
-        -- redrives also flags a job with its own max_run_time; see table run_limit.
-        case when j.redrives is not null or run_time is not null
+        case when _has_side_rows(j) or run_time is not null
           then _start_deadline(j.id, j.token, run_time, clock) end)
     where j.ctid = any (array(
       select ready.ctid
@@ -20809,7 +20887,7 @@ begin
   )
   select *
   from claimed c
-  where c.last_error is distinct from 'lease expired' or c.id <> all ((
+  where not _may_be_suspect(c.last_error) or c.id <> all ((
     select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
   order by c.priority desc, c.run_at, c.id;
 end
@@ -20897,7 +20975,7 @@ begin
     end if;
     linked := exists (
       select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.linked);
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;

@@ -35,6 +35,184 @@ begin
 end
 $$;
 
+create or replace function _claim_grouped(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false,
+  round integer default 1
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  rotating constant boolean := round = 1 and exists (
+    select from queue_option o
+    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"');
+  front record;
+  free bigint[] := array[]::bigint[];
+  candidates tid[];
+  ungrouped bigint[];
+  evaluated boolean;
+  taken bigint;
+  short boolean;
+  again boolean;
+  tail timestamptz;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  if rotating then
+    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
+    candidates := front.candidates;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    front := _scan_candidates(target, n, together, round);
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    evaluated := cardinality(front.unevaluated) > 0
+      and _evaluate_deps(front.unevaluated[:1000]) > 0;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    candidates := case target.group_limit
+      when 1 then _first_in_groups(target, front.groups, tail, clock)
+      else _next_in_groups(
+        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
+    end;
+    if round > 2 or target.group_limit > 1 then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- test point: grouped claim update
+  return query
+  with claimed as (
+    update job j
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+      attempt = j.attempt + 1,
+      turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+      awaited = case when target.max_running is null then j.awaited else true end,
+      worker = _claim_grouped.worker,
+      lease_until = least(clock + coalesce(
+        _claim_grouped.visibility_timeout,
+        j.visibility_timeout,
+        case when j.settings = target.version then target.visibility_timeout
+          else _version_timeout(j.settings) end),
+        case when _has_side_rows(j) or run_time is not null
+          then _start_deadline(j.id, j.token, run_time, clock) end)
+    where j.ctid = any (array(
+        select x.ctid
+        from job x
+        where x.id = any (free)
+          and x.group_key is null
+          and x.run_at <= clock
+          and x.lease_until is null
+          and (x.expires_at is null or x.expires_at > clock)
+        for update skip locked
+      ) || array(
+        select x.ctid
+        from unnest(candidates) u (ctid)
+        cross join lateral (
+          select y.ctid
+          from job y
+          where y.ctid = u.ctid
+            and y.run_at <= clock
+            and y.lease_until is null
+            and (y.expires_at is null or y.expires_at > clock)
+          for update skip locked
+        ) x
+        limit n - cardinality(free)
+      ))
+    returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings, j.lane_id,
+      j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error, j.parent_id,
+      j.children
+  )
+  select
+    c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+    coalesce(
+      c.max_attempts,
+      case when c.settings = target.version then target.max_attempts
+        else (select q.max_attempts from queue q where q.version = c.settings) end),
+    _priority_of(c.lane_id), c.group_key,
+    case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+    c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
+    nullif(c.children, 0)
+  from claimed c
+  where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
+    select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+  order by case when together then coalesce(c.resume_at, c.run_at) end,
+    case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+
+  get diagnostics taken = row_count;
+  -- A concurrent claim may have taken the next job of a group that the scan counted.
+  short := taken < case when together or front.enough then 1 else n end;
+  again := short and (rotating or evaluated or front.enough);
+  if short and (round > 3 or not again) or front.passed > 200 then
+    again := _park_group_backlog(target, 1000) and short or again;
+  end if;
+  if again and round < 6 then
+    return query
+    select *
+    from _claim_grouped(
+      queue, worker, (n - taken)::integer, visibility_timeout, linked, together, round + 1);
+  end if;
+end
+$$;
+
+create or replace function _delete_for_replace(job_id bigint)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  deleted job;
+begin
+  delete from job j
+  where j.id = _delete_for_replace.job_id and j.lease_until is null
+  returning j.* into deleted;
+  if deleted.linked
+    and exists (select from link l where l.job_id = _delete_for_replace.job_id and l.child)
+  then
+    -- Put the job back. The check needed the row lock, which excludes concurrent new children.
+    insert into job overriding system value values (deleted.*);
+    return null;
+  end if;
+  if _has_side_rows(deleted) then
+    delete from run_limit r where r.job_id = deleted.id and r.token = 0;
+  end if;
+  return deleted;
+end
+$$;
+
 create or replace function _expire_jobs(n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -80,6 +258,61 @@ begin
   return _dead_letter_jobs(ids, 'expired');
 end
 $$;
+
+create or replace function _expiry_error()
+returns text
+language sql
+immutable
+return 'lease expired';
+
+comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
+
+create or replace function _expiry_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select coalesce((
+      select format(
+        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
+      from run_limit r
+      where r.job_id = j.id
+        and r.token = j.token
+        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+    ), _expiry_error())
+    from job j
+    where j.id = any (job_ids)
+    order by j.id);
+end
+$$;
+
+create or replace function _flag_queue_side_rows(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _add_lane(_lane_id(queue_id), linked => true);
+end
+$$;
+
+comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
+
+create or replace function _has_side_rows(j job)
+returns boolean
+language sql
+immutable
+return j.redrives is not null;
+
+comment on function _has_side_rows is 'Private: returns whether a job may have options or state in side tables.';
 
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
@@ -228,6 +461,89 @@ return sha256(convert_to(value::text, getdatabaseencoding()));
 
 comment on function _json_digest is 'Private: returns a hash of a JSON value.';
 
+create or replace function _lane_has_side_rows(l lane)
+returns boolean
+language sql
+immutable
+return l.linked;
+
+comment on function _lane_has_side_rows is 'Private: returns whether the claims of a lane''s queue must read side tables.';
+
+create or replace function _lease_is_revoked(j job)
+returns boolean
+language sql
+immutable
+return j.lease_until <= j.enqueued_at;
+
+comment on function _lease_is_revoked is 'Private: returns whether _lock_limit_usage has revoked a job''s expired lease, or null if the job has no lease.';
+
+create or replace function _lock_limit_usage(target queue)
+returns throttle
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  state throttle;
+begin
+  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
+    return null;
+  end if;
+  clock := _now();
+  select * into state
+  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if not found then
+    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
+    into state.job_ids, state.tokens
+    from (
+      select distinct l.id
+      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
+    ) lane
+    cross join lateral (
+      select r.id, r.token
+      from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and r.run_at <= clock
+        and r.lease_until is not null
+    ) j;
+  end if;
+
+  -- test point: limit usage read
+  update job j
+  set lease_until = least(j.lease_until, j.enqueued_at)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (state.job_ids) and x.lease_until <= clock
+    for update skip locked));
+  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
+  into state.job_ids, state.tokens
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j
+    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
+    offset 0
+  ) running;
+
+  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
+  into state.counted_until, state.counted
+  from (
+    select c.until, sum(c.n)::integer as n
+    from unnest(state.counted_until, state.counted) c (until, n)
+    where c.until > clock
+    group by c.until
+  ) s;
+  state.queue_id := target.id;
+  return state;
+end
+$$;
+
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -276,6 +592,14 @@ begin
   perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
 end
 $$;
+
+create or replace function _may_be_suspect(last_error text)
+returns boolean
+language sql
+immutable
+return last_error is not distinct from _expiry_error();
+
+comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can have a row in suspect.';
 
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -500,6 +824,32 @@ begin
 end
 $$;
 
+create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  removed boolean;
+begin
+  if options ->> 'max_run_time' is not null then
+    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  end if;
+  delete from queue_option o
+  where o.queue_id = _set_queue_options.queue_id
+    and coalesce(options -> o.name = 'null', o.name = any (reset));
+  removed := found;
+  insert into queue_option as o (queue_id, name, value)
+  select _set_queue_options.queue_id, e.key, e.value
+  from jsonb_each(options) e
+  where e.value <> 'null'
+  on conflict (queue_id, name) do update set value = excluded.value where o.value <> excluded.value;
+  return removed or found;
+end
+$$;
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -572,6 +922,126 @@ begin
   end if;
   return n <= greatest(
     removed, swept.recovered + swept.exhausted + swept.late, swept.expired, swept.purged);
+end
+$$;
+
+create or replace function _sweep_lane(
+  lane_id bigint,
+  n integer,
+  whole boolean,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  last mark;
+  failed bigint[];
+  errors text[];
+  overdue bigint[];
+  out_of_attempts bigint[];
+  lost bigint[];
+  late_ids bigint[];
+  horizon timestamptz;
+begin
+  select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
+    coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
+  into last.busy, last.head, last.head_id, last.tail, last.tail_id
+  from (
+    select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+      as created_at
+    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
+  ) q
+  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
+  horizon := _producer_horizon(lane_id, last.tail);
+  if whole then
+    last.tail := '-infinity';
+  end if;
+
+  select
+    array_agg(x.id order by x.id) filter (where x.claimed),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
+    array_agg(x.id) filter (where not x.claimed)
+  into failed, out_of_attempts, lost, late_ids
+  from (
+    select l.id, l.lease_until is not null as claimed,
+      l.lease_until is not null and l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
+    from (
+      select * from (
+        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.lane_id = _sweep_lane.lane_id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (last.tail, last.tail_id)
+          and (j.run_at, j.id) < (last.head, last.head_id)
+          and (j.lease_until is null or j.lease_until <= clock)
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit n
+        for update of j skip locked
+      ) below
+      union all
+      select * from (
+        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.id = any (_expired_leases_past_head(
+            _sweep_lane.lane_id, last.head, last.head_id, case when whole then n else 100 end))
+          and j.lease_until <= clock
+        for update of j skip locked
+      ) above
+    ) l
+  ) x;
+
+  if failed is not null then
+    errors := _expiry_errors(failed);
+    overdue := array(
+      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+    perform _record_errors(failed, errors);
+  end if;
+  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
+    out_of_attempts, 'max attempts exceeded', _expiry_errors(out_of_attempts)
+  ) end;
+  recovered := coalesce(cardinality(lost), 0)::bigint;
+  late := coalesce(cardinality(late_ids), 0)::bigint;
+  if recovered > 0 then
+    perform _record_suspects(array(select unnest(lost) except select unnest(overdue)));
+  end if;
+  if recovered + late > 0 then
+    perform _register_producer(lane_id);
+    update job j
+    set run_at = _now() + case when j.id = any (overdue) then (
+        select _backoff(
+          j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+          coalesce(j.retry_max_delay, q.retry_max_delay), coalesce(j.retry_jitter, q.retry_jitter))
+        from queue q where q.version = j.settings) else '0' end,
+      lease_until = null, worker = null,
+      turn = case when j.turn is null then null
+        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+        else _turn_unparked() end,
+      resume_at = case when j.group_key is not null
+          or j.turn <> _turn_holds_slot() and j.lease_until is null
+        then coalesce(j.resume_at, j.run_at) end,
+      awaited = j.awaited or j.turn is not null,
+      last_error = case when j.lease_until is null then j.last_error
+        else errors[width_bucket(j.id, failed)] end
+    where j.id = any (lost || late_ids);
+  end if;
+
+  -- test point: sweep tail
+  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
 end
 $$;
 
@@ -691,6 +1161,178 @@ begin
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
   where b.backlog > o.value::integer
   order by q.name;
+end
+$$;
+
+create or replace function claim(
+  queue text,
+  worker text,
+  n integer default 1,
+  visibility_timeout interval default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  target record;
+  ordered boolean;
+  linked boolean;
+  run_time interval;
+begin
+  select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+    coalesce(q.max_running, q.rate_limit) is not null as limited,
+    exists (
+      select from lane l
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+        and (l.ordered or _lane_has_side_rows(l))) as waits
+  into target
+  from queue q
+  where q.name = claim.queue collate "C" and q.current;
+
+  if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
+    and visibility_timeout is null, false)
+  then
+    perform _find_queue(queue);
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    visibility_timeout := _fixed_interval(visibility_timeout);
+    if not coalesce(octet_length(worker) between 1 and 200, false) then
+      raise exception 'worker must be a label of 1 to 200 bytes'
+        using errcode = '22023',
+          detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+          hint = 'Use the host name and process id, for example.';
+    end if;
+  end if;
+
+  if n > 0
+    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
+  then
+    perform _maintain_queue(target.id);
+    clock := _now();
+    -- A schedule may have enqueued the queue's first job with a group.
+    target.waits := target.waits or exists (
+      select from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
+  end if;
+
+  if target.waits then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
+    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
+    if linked then
+      perform _evaluate_lane_heads(target.id, n);
+      run_time := _queue_run_limit(target.id);
+    end if;
+  end if;
+  if target.limited then
+    return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
+    return;
+  elsif ordered then
+    return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
+    return;
+  end if;
+
+  -- test point: claim update
+  return query
+  with claimed as (
+    update job j
+    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+      attempt = j.attempt + 1,
+      worker = claim.worker,
+      lease_until = least(clock + coalesce(
+        claim.visibility_timeout,
+        j.visibility_timeout,
+        case when j.settings = target.version then target.visibility_timeout
+          else _version_timeout(j.settings) end),
+        case when _has_side_rows(j) or run_time is not null
+          then _start_deadline(j.id, j.token, run_time, clock) end)
+    where j.ctid = any (array(
+      select ready.ctid
+      from (
+        select distinct l.id
+        from lane l
+        where l.id between _first_lane(target.id) and _last_lane(target.id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select r.ctid
+        from job r
+        where r.lane_id = lane.id
+          and r.lane_id > 0
+          and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and r.run_at <= clock
+          -- test point: claim lease check
+          and r.lease_until is null
+          and r.turn is null
+          and (r.expires_at is null or r.expires_at > clock)
+        order by r.run_at, r.id
+        limit n
+        for update skip locked
+      ) ready
+      limit case when target.paused then 0 else greatest(n, 0) end
+    ))
+    returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
+      coalesce(
+        j.max_attempts,
+        case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+      _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
+      clock, j.last_error, j.parent_id, nullif(j.children, 0)
+  )
+  select *
+  from claimed c
+  where not _may_be_suspect(c.last_error) or c.id <> all ((
+    select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
+  order by c.priority desc, c.run_at, c.id;
+end
+$$;
+
+create or replace function claim_group(
+  queue text,
+  worker text,
+  n integer default 10,
+  visibility_timeout interval default null
+)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  linked boolean;
+begin
+  -- Claims nothing, but checks the arguments.
+  perform claim(queue, worker, 0, visibility_timeout);
+  visibility_timeout := _fixed_interval(visibility_timeout);
+  if n > 0 then
+    if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
+      perform _maintain_queue(target.id);
+    end if;
+    linked := exists (
+      select from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
+    if linked then
+      perform _evaluate_lane_heads(target.id, n);
+    end if;
+    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
+      return query
+      select *
+      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
+    else
+      return query
+      select *
+      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
+    end if;
+  end if;
 end
 $$;
 

@@ -102,8 +102,7 @@ begin
         j.visibility_timeout,
         case when j.settings = target.version then target.visibility_timeout
           else _version_timeout(j.settings) end),
-        -- redrives also flags a job with its own max_run_time; see table run_limit.
-        case when j.redrives is not null or run_time is not null
+        case when _has_side_rows(j) or run_time is not null
           then _start_deadline(j.id, j.token, run_time, clock) end)
     where j.ctid = any (array(
         select x.ctid
@@ -143,7 +142,7 @@ begin
     c.enqueued_at, c.lease_until, clock, c.last_error, c.parent_id,
     nullif(c.children, 0)
   from claimed c
-  where not exists (select from claimed a where a.last_error = 'lease expired') or c.id <> all ((
+  where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
     select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
   order by case when together then coalesce(c.resume_at, c.run_at) end,
     case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;

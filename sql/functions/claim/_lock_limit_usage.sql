@@ -60,7 +60,7 @@ begin
   from unnest(state.job_ids, state.tokens) r (id, token)
   cross join lateral (
     select from job j
-    where j.id = r.id and j.token = r.token and j.lease_until > j.enqueued_at
+    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
     offset 0
   ) running;
 

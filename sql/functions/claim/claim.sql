@@ -37,7 +37,7 @@ begin
     exists (
       select from lane l
       where l.id between _first_lane(q.id) and _last_lane(q.id)
-        and (l.ordered or l.linked)) as waits
+        and (l.ordered or _lane_has_side_rows(l))) as waits
   into target
   from queue q
   where q.name = claim.queue collate "C" and q.current;
@@ -68,7 +68,7 @@ begin
   end if;
 
   if target.waits then
-    select bool_or(l.ordered), bool_or(l.linked) into ordered, linked
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
     from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
@@ -95,8 +95,7 @@ begin
         j.visibility_timeout,
         case when j.settings = target.version then target.visibility_timeout
           else _version_timeout(j.settings) end),
-        -- redrives also flags a job with its own max_run_time; see table run_limit.
-        case when j.redrives is not null or run_time is not null
+        case when _has_side_rows(j) or run_time is not null
           then _start_deadline(j.id, j.token, run_time, clock) end)
     where j.ctid = any (array(
       select ready.ctid
@@ -134,7 +133,7 @@ begin
   )
   select *
   from claimed c
-  where c.last_error is distinct from 'lease expired' or c.id <> all ((
+  where not _may_be_suspect(c.last_error) or c.id <> all ((
     select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
   order by c.priority desc, c.run_at, c.id;
 end

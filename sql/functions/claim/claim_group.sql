@@ -30,7 +30,7 @@ begin
     end if;
     linked := exists (
       select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.linked);
+      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;

@@ -14,8 +14,7 @@ declare
   removed boolean;
 begin
   if options ->> 'max_run_time' is not null then
-    -- Makes claims read the option; see table run_limit.
-    perform _add_lane(_lane_id(_set_queue_options.queue_id), linked => true);
+    perform _flag_queue_side_rows(_set_queue_options.queue_id);
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id

@@ -22,8 +22,8 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= case when j.lease_until > j.enqueued_at then j.lease_until else _now() end
-    ), 'lease expired')
+        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+    ), _expiry_error())
     from job j
     where j.id = any (job_ids)
     order by j.id);

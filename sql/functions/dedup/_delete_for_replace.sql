@@ -26,7 +26,7 @@ begin
     insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  if deleted.redrives is not null then
+  if _has_side_rows(deleted) then
     delete from run_limit r where r.job_id = deleted.id and r.token = 0;
   end if;
   return deleted;

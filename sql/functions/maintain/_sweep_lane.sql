@@ -94,7 +94,7 @@ begin
   if failed is not null then
     errors := _expiry_errors(failed);
     overdue := array(
-      select u.id from unnest(failed, errors) u (id, error) where u.error <> 'lease expired');
+      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
     perform _record_errors(failed, errors);
   end if;
   exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
