@@ -11,3 +11,5 @@ end $$;
 
 drop sequence last_sweep;
 drop table schedule_declaration, schedule_owner;
+
+-- At the next downgrade.

@@ -33,6 +33,9 @@ _COMMITTED = "current_setting('pgq_install.committed')"
 # In up.sql and down.sql, this line precedes the statements that run after the definitions.
 _AFTER_DEFINITIONS = "-- After the definitions."
 
+# In down.sql, this line precedes the statements that drop what running calls still need.
+_AT_NEXT_DOWNGRADE = "-- At the next downgrade."
+
 
 class Step(NamedTuple):
     """An upgrade or downgrade by one release."""
@@ -101,13 +104,28 @@ def downgrade(release: str, *, removing: bool = False, first_step: bool = True) 
     `removing` means that the downgrade continues to `base`. down.sql reads it as a setting, and
     then accepts data that the older release could not use. `first_step` is as for `upgrade`.
     """
-    tables = read(f"{release}/down.sql")
+    script, keeps, _ = _text(f"{release}/down.sql").partition(_AT_NEXT_DOWNGRADE)
+    tables = (*(drop_kept(after(release)) if after(release) != release else ()), *split(script))
     if release == FIRST:
         return [*tables]
     tables = (f"set local pgq_install.removing = {'on' if removing else 'off'};", *tables)
     previous = _before(release)
-    changes = (*_install(release, previous, first_step), *_drop(release, definitions(previous)))
+    kept = {*definitions(previous), *(_private_functions(release) if keeps else ())}
+    changes = (*_install(release, previous, first_step), *_drop(release, kept))
     return [_online(tables, changes, previous)]
+
+
+def drop_kept(release: str) -> list[str]:
+    """Return the statements that drop what the downgrade from a release kept for running calls."""
+    _, keeps, script = _text(f"{release}/down.sql").partition(_AT_NEXT_DOWNGRADE)
+    if not keeps:
+        return []
+    added = _private_functions(release) - definitions(_before(release)).keys()
+    return [*_drop(release, definitions(release).keys() - added), *split(script)]
+
+
+def _private_functions(release: str) -> set[Key]:
+    return {key for key in definitions(release) if key.kind == "function" and key.name[0] == "_"}
 
 
 @cache
@@ -194,7 +212,11 @@ def _before(release: str) -> str:
 @cache
 def read(path: str) -> tuple[str, ...]:
     """Return the statements of a file in migrations/releases."""
-    return tuple(split(_folder().joinpath(path).read_text("utf-8")))
+    return tuple(split(_text(path)))
+
+
+def _text(path: str) -> str:
+    return _folder().joinpath(path).read_text("utf-8")
 
 
 def _folder() -> Traversable:

@@ -192,7 +192,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
     method(database, older, NEWEST, tmp_path)
     assert without_retired(conn, fresh_catalog, older) == fresh_catalog
     method(database, NEWEST, older, tmp_path)
-    assert catalog.read(conn) == before
+    assert without_kept(conn, older) == before
 
 
 @pytest.mark.quick
@@ -241,6 +241,15 @@ def test_no_schedule_prevents_removing_the_schema(conn: Connection) -> None:
     conn.execute("select create_queue('q'), schedule('last', 'q', '0 0 L * *')")
     migrate(conn, "base")
     assert value(conn, "select to_regnamespace('pgq_sql')") is None
+
+
+def without_kept(conn, release):
+    """Return the catalog without the objects that a downgrade to `release` keeps."""
+    with conn.transaction(force_rollback=True):
+        conn.execute("set local search_path = pgq_sql")
+        for statement in _releases.drop_kept(_releases.after(release)):
+            conn.execute(statement)
+        return catalog.read(conn)
 
 
 def without_retired(conn, fresh, start):
@@ -301,7 +310,7 @@ def test_empty_catalog_equals_a_fresh_one(
         migrate(conn)
         assert without_retired(conn, fresh_catalog, older) == fresh_catalog
         migrate(conn, older)
-        assert catalog.read(conn) == previous
+        assert without_kept(conn, older) == previous
 
 
 @from_0001

@@ -367,8 +367,8 @@ def test_prepared_statements_succeed_after_the_migration(
     assert returns_rows() == before
 
 
-@pytest.mark.parametrize("start", OLDER, indirect=True)
-def test_upgrade_keeps_every_function_that_old_code_calls(conn: Connection) -> None:
+@pytest.mark.parametrize("start", [*OLDER, NEWEST], indirect=True)
+def test_migration_keeps_every_function_that_running_calls_need(end: str, conn: Connection) -> None:
     """The OID must also stay the same, because a running statement refers to it."""
     query = """
         select proname, oid, pg_get_function_arguments(oid), pg_get_function_result(oid)
@@ -380,6 +380,10 @@ def test_upgrade_keeps_every_function_that_old_code_calls(conn: Connection) -> N
     )
     called = set(re.findall(r"\b(_\w+)\s*\(", bodies))
     assert "_now" in called
-    required = {row for row in conn.execute(query) if row[0] in called or row[0][0] != "_"}
-    migrate(conn)
+    required = {
+        row
+        for row in conn.execute(query)
+        if row[0] in called or (row[0][0] != "_" and end == NEWEST)
+    }
+    migrate(conn, end)
     assert required - set(conn.execute(query)) == set()
