@@ -32,7 +32,6 @@ EQUIVALENT = {
     "_blocked_in_group/comparison/(coalesce(j.resume_at, j.run_at), j.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
         "the job is due, so it cannot match itself"
     ),
-    "_claim_grouped/comparison/target.group_limit > 1": "the candidates are already in that order",
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
@@ -89,6 +88,8 @@ EQUIVALENT = {
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
+    "_select_grouped/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
+    "_select_grouped/comparison/target.group_limit > 1": "the candidates are already in that order",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (

@@ -1,0 +1,80 @@
+-- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
+--
+-- Locks:  as _scan_candidates or _round_robin_candidates, _evaluate_deps and _choose_batch.
+-- Raises: nothing.
+-- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
+--         2. Evaluate dependencies.
+--         3. Select the next jobs of each group, in a snapshot taken under the group locks.
+--         4. For claim_group (`together`), replace the candidates with one batch.
+--         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
+--         batch of ungrouped jobs for claim_group is left to the second round.
+--         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
+--         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
+--         _scan_candidates. `more` means that another round may find further jobs.
+create or replace function _select_grouped(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out passed integer,
+  out enough boolean,
+  out more boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  front record;
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if round = 1 and exists (
+    select from queue_option o
+    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
+  then
+    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
+    free := '{}';
+    candidates := front.candidates;
+    more := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_candidates(target, n, together, round);
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    more := front.enough;
+    if cardinality(front.unevaluated) > 0 then
+      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    candidates := case target.group_limit
+      when 1 then _first_in_groups(target, front.groups, tail, clock)
+      else _next_in_groups(
+        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
+    end;
+    if round > 2 or target.group_limit > 1 then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  passed := front.passed;
+  enough := front.enough;
+end
+$$;
