@@ -16,7 +16,14 @@ from ..client import AsyncClient, Client
 from ..errors import InvalidArgument, NotAllowed
 from ..words import Misfire, Overlap
 from ..worker import AsyncWorker, Consumer, Schedule, Worker
-from ..worker._internal import TaskDeclarations, TaskRegistry, creation_order, may_not_create
+from ..worker._internal import (
+    TaskDeclarations,
+    TaskRegistry,
+    creation_order,
+    is_coroutine_function,
+    log,
+    may_not_create,
+)
 from ._clients import Clients
 from ._handlers import AnyTask, TaskConsumer, async_handle, handle
 from ._options import JobOptions
@@ -227,5 +234,11 @@ class Tasks(TaskRegistry):
         handler = partial(async_handle if is_async else handle, self._tasks)
         for decorate in reversed(self._middleware):
             handler = decorate(handler)
+            if is_async and not is_coroutine_function(handler):
+                log.warning(
+                    "middleware %s returned a synchronous function, which ends before the task"
+                    " starts; an AsyncWorker needs a wrapper that awaits the handler",
+                    getattr(decorate, "__qualname__", type(decorate).__qualname__),
+                )
         consumer = TaskConsumer(handler, self._tasks)
         return dict.fromkeys(self.queues if queues is None else queues, consumer)

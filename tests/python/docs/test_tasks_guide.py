@@ -1,5 +1,6 @@
 """Extracts the application from docs/howto/tasks.md and runs it."""
 
+import asyncio
 import importlib
 import re
 import sys
@@ -10,8 +11,11 @@ from types import SimpleNamespace
 from uuid import uuid4
 
 import pytest
+from structlog.contextvars import get_contextvars
 
-from pgq_sql.testing import assert_enqueued, drain
+from pgq_sql import AsyncClient
+from pgq_sql.tasks import Tasks
+from pgq_sql.testing import assert_enqueued, async_drain, drain
 from support.servers import ROOT
 
 pytest_plugins = ["pytester"]
@@ -70,6 +74,30 @@ def test_running_job(app, conn):
     drain(app.client, app.tasks, reraise=True)
 
     assert conn.execute("select balance from accounts").fetchone() == (Decimal("3.50"),)
+
+
+def test_middleware_serves_both_kinds_of_worker(client, database, caplog):
+    names, seen = {}, []
+    exec("".join(blocks("python", "middleware.py")), names)
+
+    def without_await(handler):
+        return lambda job: handler(job)
+
+    async def drain_in_loop(tasks):
+        async with AsyncClient(database) as async_client:
+            await async_drain(async_client, tasks)
+
+    tasks = Tasks(client, middleware=[without_await, names["with_job_id"]])
+    record = tasks.task("record", queue="q")(lambda: seen.append(get_contextvars()))
+    record.enqueue()
+    drain(client, tasks)
+    assert not caplog.messages
+    record.enqueue()
+    asyncio.run(drain_in_loop(tasks))
+
+    assert seen == [{"job_id": 1}, {"job_id": 2}]
+    (warning,) = caplog.messages
+    assert "without_await returned a synchronous function" in warning
 
 
 def test_enqueue_from_sql(app, conn):
