@@ -10,6 +10,7 @@ import pytest
 from bench.harness.baseline import COMMITS, extract_old_package
 from pgq_sql import Client
 from pgq_sql._schema import _install
+from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
 from support import catalog, task_values
 from support.cluster import new_shard
@@ -69,8 +70,9 @@ def package(release, tmp_path_factory):
         pytest.skip(f"the Git history does not have commit {COMMITS[release]}")
 
 
-def old_pgq(package, dsn, *arguments):
-    return run(sys.executable, "-m", "pgq_sql", *arguments, dsn=dsn, cwd=package).out
+def old_pgq(package, dsn, *arguments, fails=False):
+    done = run(sys.executable, "-m", "pgq_sql", *arguments, dsn=dsn, cwd=package, fails=fails)
+    return done.err if fails else done.out
 
 
 @pytest.mark.parametrize("release", OLDER, scope="module")
@@ -107,12 +109,16 @@ def test_router_forwards_to_upgraded_shards(
         with Client(router) as client:
             client.create_queue("before")
             assert client.enqueue("before", {}).job_id >> 46 == 0
-            for command in (["upgrade"], ["add-shard", second], ["place", "after", "1"]):
+            for command in (["add-shard", second], ["place", "after", "1"]):
                 old_pgq(package, router, "router", *command)
             client.create_queue("after")
             assert client.enqueue("after", {}).job_id >> 46 == 1
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
-            assert client.schema_version() == NEWEST
+            # Only the package of the shards' release knows the routes of its new functions.
+            refused = old_pgq(package, router, "router", "upgrade", fails=True)
+            assert "Upgrade the package to the version that migrated the shard" in refused
+            assert upgrade_router(router) == client.schema_version() == NEWEST
+            assert [job.queue for job in client.list_jobs()] == ["before", "after"]
 
 
 @pytest.mark.parametrize("release", OLDER[1:], scope="module")  # package 0.1 has no tasks
