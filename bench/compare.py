@@ -37,12 +37,16 @@ WORKLOADS = {
 }
 
 
+def schema_script(revision: str) -> bytes:
+    """Return the psql script that installs the schema of a revision or of the working tree."""
+    if revision == TREE:
+        return (ROOT / SCHEMA_FILE).read_bytes()
+    return subprocess.check_output(["git", "show", f"{revision}:{SCHEMA_FILE}"], cwd=ROOT)
+
+
 def install(server: Server, revision: str) -> None:
     """Create the server's database with the schema of a revision, and a queue per workload."""
-    if revision == TREE:
-        script = (ROOT / SCHEMA_FILE).read_bytes()
-    else:
-        script = subprocess.check_output(["git", "show", f"{revision}:{SCHEMA_FILE}"], cwd=ROOT)
+    script = schema_script(revision)
     with psycopg.connect(server.uri, autocommit=True) as admin:
         admin.execute(f"create database {server.name}".encode())
         # Waiting for the disk would hide differences between the functions.
