@@ -487,7 +487,8 @@ comment on column passed_over.job_id is 'An ended job with parked dependents, or
 --
 -- The jobs of a crashed worker expire together, and would be claimed together again until all were
 -- dead. _record_suspects lists them here, and _defer_suspects keeps them apart. A row applies to
--- one attempt, so settling a job need not touch this table.
+-- one attempt, so ending a job need not touch this table: _sweep_suspects deletes the row later.
+-- A row of an earlier attempt shows that it did not crash; see _record_reported_failures.
 create table suspect (
   job_id bigint primary key,
   attempt integer not null,
@@ -511,8 +512,7 @@ comment on column suspect.holder is 'Label of the worker that last claimed the a
 -- A claim only inserts rows, so it never waits. Ending a job does not touch them, so that acks do
 -- no extra work: _sweep_run_limits deletes them later.
 --
--- Claims look for a limit only if job.redrives is not null or the queue has a linked lane, both of
--- which they read anyway. _store_run_limit and _set_queue_options set these flags.
+-- Claims look for a limit only if _has_side_rows or _lane_has_side_rows is true.
 create table run_limit (
   job_id bigint not null,
   token bigint not null,
@@ -1787,18 +1787,42 @@ return 'lease expired';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
 
--- _has_side_rows: returns whether a job may have options or state in side tables.
+-- _flag_side_rows: makes _has_side_rows true for jobs.
+--
+-- Locks:  the jobs' rows.
+-- Raises: nothing.
+-- Notes:  Null and 0 both mean that a job was never redriven, so the count is unchanged.
+create or replace function _flag_side_rows(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job j set redrives = 0 where j.id = any (job_ids) and not _has_side_rows(j);
+end
+$$;
+
+comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
+
+-- _has_side_rows: returns whether a job may have options in side tables.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner reduces the row argument to one column.
+-- Notes:  False proves that the job has no such option, so that a plain job needs no lookup. True
+--         proves nothing: a redriven job has the flag too. Set it with _flag_side_rows.
+--         The planner reduces the row argument to one column.
 create or replace function _has_side_rows(j job)
 returns boolean
 language sql
 immutable
 return j.redrives is not null;
 
-comment on function _has_side_rows is 'Private: returns whether a job may have options or state in side tables.';
+comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
 
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
@@ -1861,18 +1885,19 @@ return l.linked;
 
 comment on function _lane_has_side_rows is 'Private: returns whether the claims of a lane''s queue must read side tables.';
 
--- _lease_is_revoked: returns whether _lock_limit_usage has revoked a job's expired lease, or null
--- if the job has no lease.
+-- _lease_end: returns when a job's lease ends, or null if it has none or the end is unknown.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _lease_is_revoked(j job)
-returns boolean
+-- Notes:  Under max_running or rate_limit, releases 0001 and 0002 overwrite an expired lease_until
+--         with enqueued_at. Such a row remains until a sweep recovers the job.
+create or replace function _lease_end(j job)
+returns timestamptz
 language sql
 immutable
-return j.lease_until <= j.enqueued_at;
+return nullif(j.lease_until, j.enqueued_at);
 
-comment on function _lease_is_revoked is 'Private: returns whether _lock_limit_usage has revoked a job''s expired lease, or null if the job has no lease.';
+comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
 
 -- _lost_or_gone: returns the outcome for a stale lease: lost if the job is live, else gone.
 --
@@ -1957,18 +1982,18 @@ return 2;
 
 comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
 
--- _may_be_suspect: returns whether a job with this last_error can have a row in suspect.
+-- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  This only saves the lookup. A handler can fail with the same text, so the row decides.
+-- Notes:  This only saves the lookup. A handler can fail with the same text, so suspect decides.
 create or replace function _may_be_suspect(last_error text)
 returns boolean
 language sql
 immutable
 return last_error is not distinct from _expiry_error();
 
-comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can have a row in suspect.';
+comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
 --
@@ -3592,6 +3617,23 @@ return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
 
 comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
 
+-- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
+--
+-- Locks:  as _add_lane.
+-- Raises: nothing.
+create or replace function _flag_queue_side_rows(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _add_lane(_lane_id(queue_id), linked => true);
+end
+$$;
+
+comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
+
 -- _kept_lane: returns the rows of a lane that cannot be removed before the transaction ends.
 --
 -- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
@@ -4249,7 +4291,9 @@ language sql
 stable
 as $$
   select
-    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome, coalesce(e.resume_at, e.run_at),
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+      else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
@@ -4321,7 +4365,7 @@ declare
   latest bigint;
 begin
   for failed in
-    select j.id, j.attempt, j.worker, j.lease_until, j.last_error, (
+    select j.id, j.attempt, j.worker, _lease_end(j) as lease_end, j.last_error, (
       select e.number from job_error e where e.job_id = j.id order by e.number desc limit 1)
     from job j
     where j.id = any (ids)
@@ -4337,7 +4381,7 @@ begin
     insert into job_error (
       job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error)
     values (
-      failed.id, latest, failed.id, least(clock, failed.lease_until),
+      failed.id, latest, failed.id, least(clock, failed.lease_end),
       case when latest = 1 then clock + interval '1 minute' end, failed.attempt, failed.worker,
       left(errors[width_bucket(failed.id, ids)], 8192));
   end loop;
@@ -4834,8 +4878,8 @@ comment on function _utc_offset_change is 'Private: returns the time at which a 
 --
 -- Locks:  none. The caller has locked the jobs.
 -- Raises: nothing.
--- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. The end
---         of a lease that _lock_limit_usage has revoked is unknown, so the current time is used.
+-- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
+--         end is unknown, the current time is used.
 create or replace function _expiry_errors(job_ids bigint[])
 returns text[]
 language plpgsql
@@ -4854,7 +4898,7 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+        and r.deadline <= coalesce(_lease_end(j), _now())
     ), _expiry_error())
     from job j
     where j.id = any (job_ids)
@@ -4863,23 +4907,6 @@ end
 $$;
 
 comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
-
--- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
---
--- Locks:  as _add_lane.
--- Raises: nothing.
-create or replace function _flag_queue_side_rows(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  perform _add_lane(_lane_id(queue_id), linked => true);
-end
-$$;
-
-comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
 --
@@ -4910,8 +4937,8 @@ comment on function _queue_run_limit is 'Private: returns the max_run_time of a 
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  pop is exempt, because its lease must last until its ack. Table run_limit explains
---         why the callers test job.redrives and lane.linked first.
+-- Notes:  pop is exempt, because its lease must last until its ack. Claims call this only if
+--         the job has side rows or its queue has a limit.
 create or replace function _start_deadline(
   job_id bigint,
   old_token bigint,
@@ -4950,7 +4977,6 @@ comment on function _start_deadline is 'Private: records and returns the deadlin
 --
 -- Locks:  the jobs' rows, which the caller has just inserted, and their rows of run_limit.
 -- Raises: nothing.
--- Notes:  A non-null job.redrives makes claims look for the limit. Views show null as 0 too.
 create or replace function _store_run_limit(job_ids bigint[], duration interval)
 returns void
 language plpgsql
@@ -4962,7 +4988,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  update job j set redrives = 0 where j.id = any (job_ids) and j.redrives is null;
+  perform _flag_side_rows(job_ids);
   insert into run_limit (job_id, token, max_run_time, sweep_at)
   select u.id, 0, duration, _now() + interval '1 minute'
   from unnest(job_ids) u (id)
@@ -9417,6 +9443,33 @@ $$;
 
 comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
 
+-- _record_reported_failures: records that the current attempt of each job ended without a crash,
+-- although its last_error is that of an expired lease.
+--
+-- Locks:  the jobs' rows of suspect. The caller has locked the jobs.
+-- Raises: nothing.
+-- Notes:  A handler can fail with that text, and a failure without a text keeps the previous one.
+--         The row applies to an attempt that has ended, so it restricts no claim.
+create or replace function _record_reported_failures(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into suspect (job_id, attempt, max_held, since)
+  select j.id, j.attempt, 2147483647, _now() from job j where j.id = any (job_ids)
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
+end
+$$;
+
+comment on function _record_reported_failures is 'Private: records that the current attempt of each job ended without a crash, although its last_error is that of an expired lease.';
+
 -- _set_keep_done: overrides the history retention of jobs that are about to be acked.
 --
 -- Locks:  as _lock_batch.
@@ -10009,6 +10062,8 @@ comment on function heartbeat is
 -- Locks:  the job rows, in id order.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
 -- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
+--         The lease is compared with _now(), which is read again if the row has changed meanwhile.
+--         _lock_limit_usage relies on this.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -10071,7 +10126,7 @@ begin
         progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
     where j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
+      and j.lease_until > _now()
       and j.id <> all (too_large)
     returning j.id, j.lease_until
   )
@@ -10305,6 +10360,7 @@ declare
   last_errors text[];
   stamp timestamptz;
   done bigint[];
+  ambiguous bigint[];
 begin
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
@@ -10367,9 +10423,15 @@ begin
       and j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.last_error
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into done, ambiguous
+  from updated u;
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
   perform _notify_job_queues(done);
 
   return query
@@ -18398,13 +18460,14 @@ comment on function _queues_to_sweep is 'Private: returns the ids of the queues 
 
 -- _record_suspects: records which of these jobs with expired leases must run apart.
 --
--- Locks:  their rows of suspect, and those of ended jobs (SKIP LOCKED). The caller has locked the
---         jobs and has not yet changed last_error.
+-- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
+--         changed last_error.
 -- Raises: nothing.
 -- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
 --         suspects, which clears most of them quickly. After the third, and for a last attempt, it
---         may hold one. An expired first attempt never makes a suspect. The search for the rows of
---         ended jobs covers only the lowest ids, because it can run within a claim.
+--         may hold one. An expired first attempt never makes a suspect.
+--         A row that still applies to the previous attempt shows that it did not crash,
+--         whatever last_error says: a crash would have replaced or deleted the row.
 create or replace function _record_suspects(job_ids bigint[])
 returns void
 language plpgsql
@@ -18416,27 +18479,29 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  delete from suspect s
-  where s.job_id = any (array(
-    select e.job_id
-    from suspect e
-    where e.job_id = any (array(
-        select o.job_id from suspect o order by o.job_id limit 1000 + cardinality(job_ids)))
-      and not exists (select from job j where j.id = e.job_id offset 0)
-    order by e.job_id
-    for update skip locked));
+  perform _sweep_suspects(1000 + cardinality(job_ids));
 
+  with expired as (
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    from (
+      select j.id, j.attempt,
+        _may_be_suspect(j.last_error) and not exists (
+          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
+        ) as repeated,
+        j.attempt + 1 >= coalesce(
+          j.max_attempts,
+          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
+      from job j
+      where j.id = any (job_ids)
+    ) x
+  ), outdated as (
+    delete from suspect o
+    where o.job_id = any (array(select e.id from expired e where not e.suspected))
+  )
   insert into suspect as s (job_id, attempt, max_held, since)
-  select x.id, x.attempt + 1, case when x.one_left then 1 else 4 end, _now()
-  from (
-    select j.id, j.attempt, j.last_error,
-      j.attempt + 1 >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as one_left
-    from job j
-    where j.id = any (job_ids)
-  ) x
-  where x.attempt > 1 and (x.one_left or x.last_error = 'lease expired')
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
+  from expired e
+  where e.suspected
   on conflict (job_id) do update
   set attempt = excluded.attempt, since = excluded.since, holder = null,
     max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
@@ -19034,6 +19099,42 @@ $$;
 
 comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Returns a count for each task.';
 
+-- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
+-- whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
+create or replace function _sweep_suspects(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from suspect s
+  where s.job_id = any (array(
+    select e.job_id
+    from suspect e
+    where e.job_id = any (examined)
+      and not exists (select from job j where j.id = e.job_id offset 0)
+    order by e.job_id
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
+
 -- _try_sweep_lock: returns whether a claim may sweep a queue in the given second of Unix time.
 --
 -- Locks:  tries an advisory lock on (queue, second), so a long transaction blocks sweeps only for
@@ -19397,7 +19498,8 @@ begin
       swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
   end loop;
   unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n)]);
+    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
+      _sweep_suspects(n)]);
   stranded := stranded + _repair_links(n);
   perform _sample_queues();
   fired := (_fire_due_schedules(n)).enqueued;
@@ -20192,9 +20294,9 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. An expired lease is
---         backdated before its capacity is reused, so that a heartbeat that is waiting for the row
---         cannot renew it.
+--         with an uncommitted ack, release or heartbeat counts as running. The row of an expired
+--         lease is rewritten unchanged before its capacity is reused. A heartbeat that read the row
+--         before the lease expired must then check it again, and cannot renew it.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -20210,6 +20312,7 @@ as $$
 declare
   clock timestamptz;
   state throttle;
+  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -20235,21 +20338,26 @@ begin
   end if;
 
   -- test point: limit usage read
-  update job j
-  set lease_until = least(j.lease_until, j.enqueued_at)
-  where j.id = any (array(
-    select x.id
-    from job x
-    where x.id = any (state.job_ids) and x.lease_until <= clock
-    for update skip locked));
+  with rewritten as (
+    update job j
+    set lease_until = j.lease_until
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.id = any (state.job_ids) and x.lease_until <= clock
+      for update skip locked))
+    returning j.id
+  )
+  select array_agg(w.id order by w.id) into expired from rewritten w;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
   cross join lateral (
     select from job j
-    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
+    where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running;
+  ) running
+  where expired[width_bucket(r.id, expired)] is distinct from r.id;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted

@@ -3,8 +3,7 @@
 -- A claim only inserts rows, so it never waits. Ending a job does not touch them, so that acks do
 -- no extra work: _sweep_run_limits deletes them later.
 --
--- Claims look for a limit only if job.redrives is not null or the queue has a linked lane, both of
--- which they read anyway. _store_run_limit and _set_queue_options set these flags.
+-- Claims look for a limit only if _has_side_rows or _lane_has_side_rows is true.
 create table run_limit (
   job_id bigint not null,
   token bigint not null,

@@ -2,7 +2,8 @@
 --
 -- The jobs of a crashed worker expire together, and would be claimed together again until all were
 -- dead. _record_suspects lists them here, and _defer_suspects keeps them apart. A row applies to
--- one attempt, so settling a job need not touch this table.
+-- one attempt, so ending a job need not touch this table: _sweep_suspects deletes the row later.
+-- A row of an earlier attempt shows that it did not crash; see _record_reported_failures.
 create table suspect (
   job_id bigint primary key,
   attempt integer not null,

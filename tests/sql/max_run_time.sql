@@ -100,7 +100,7 @@ select is(pg_temp.leases('z'), '50 50', 'publish and schedule accept the option'
 select create_queue('full', max_running => 1, options => :own), enqueue('full', '"overdue"');
 select pg_temp.leases('full'), pg_temp.at((_now() + '50 s')::text);
 select pg_temp.skip_maintenance('full'), pg_temp.take('full'), pg_temp.pass('1 s');
-select is(last_error, 'max_run_time of 50 s exceeded', 'a revoked lease names the limit')
+select is(last_error, 'max_run_time of 50 s exceeded', 'a lease whose capacity was reused names the limit')
 from jobs where payload = '"overdue"';
 
 select create_queue('ended', keep_done => '1 day');

@@ -244,7 +244,7 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+        and r.deadline <= coalesce(_lease_end(j), _now())
     ), _expiry_error())
     from job j
     where j.id = any (job_ids)
@@ -265,13 +265,30 @@ $$;
 
 comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
+create or replace function _flag_side_rows(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  update job j set redrives = 0 where j.id = any (job_ids) and not _has_side_rows(j);
+end
+$$;
+
+comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
+
 create or replace function _has_side_rows(j job)
 returns boolean
 language sql
 immutable
 return j.redrives is not null;
 
-comment on function _has_side_rows is 'Private: returns whether a job may have options or state in side tables.';
+comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
 
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
@@ -279,7 +296,9 @@ language sql
 stable
 as $$
   select
-    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome, coalesce(e.resume_at, e.run_at),
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+      else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
@@ -428,13 +447,13 @@ return l.linked;
 
 comment on function _lane_has_side_rows is 'Private: returns whether the claims of a lane''s queue must read side tables.';
 
-create or replace function _lease_is_revoked(j job)
-returns boolean
+create or replace function _lease_end(j job)
+returns timestamptz
 language sql
 immutable
-return j.lease_until <= j.enqueued_at;
+return nullif(j.lease_until, j.enqueued_at);
 
-comment on function _lease_is_revoked is 'Private: returns whether _lock_limit_usage has revoked a job''s expired lease, or null if the job has no lease.';
+comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
 
 create or replace function _lock_limit_usage(target queue)
 returns throttle
@@ -449,6 +468,7 @@ as $$
 declare
   clock timestamptz;
   state throttle;
+  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -474,21 +494,26 @@ begin
   end if;
 
   -- test point: limit usage read
-  update job j
-  set lease_until = least(j.lease_until, j.enqueued_at)
-  where j.id = any (array(
-    select x.id
-    from job x
-    where x.id = any (state.job_ids) and x.lease_until <= clock
-    for update skip locked));
+  with rewritten as (
+    update job j
+    set lease_until = j.lease_until
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.id = any (state.job_ids) and x.lease_until <= clock
+      for update skip locked))
+    returning j.id
+  )
+  select array_agg(w.id order by w.id) into expired from rewritten w;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
   cross join lateral (
     select from job j
-    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
+    where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running;
+  ) running
+  where expired[width_bucket(r.id, expired)] is distinct from r.id;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted
@@ -558,7 +583,7 @@ language sql
 immutable
 return last_error is not distinct from _expiry_error();
 
-comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can have a row in suspect.';
+comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
 
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -636,6 +661,105 @@ begin
   from queue q
   cross join lateral queue_stats(q.name, 1000) s
   where q.current and s.oldest_ready > interval '5 minutes';
+end
+$$;
+
+create or replace function _record_errors(ids bigint[], errors text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  failed record;
+  latest bigint;
+begin
+  for failed in
+    select j.id, j.attempt, j.worker, _lease_end(j) as lease_end, j.last_error, (
+      select e.number from job_error e where e.job_id = j.id order by e.number desc limit 1)
+    from job j
+    where j.id = any (ids)
+  loop
+    latest := coalesce(failed.number, 0) + 1;
+    if latest = 1 and failed.last_error is not null then
+      insert into job_error (job_id, number, failed_job_id, sweep_at, error)
+      values (failed.id, 1, failed.id, clock + interval '1 minute', failed.last_error);
+      latest := 2;
+    elsif latest > 20 then
+      delete from job_error e where e.job_id = failed.id and e.number = latest - 19;
+    end if;
+    insert into job_error (
+      job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error)
+    values (
+      failed.id, latest, failed.id, least(clock, failed.lease_end),
+      case when latest = 1 then clock + interval '1 minute' end, failed.attempt, failed.worker,
+      left(errors[width_bucket(failed.id, ids)], 8192));
+  end loop;
+end
+$$;
+
+create or replace function _record_reported_failures(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into suspect (job_id, attempt, max_held, since)
+  select j.id, j.attempt, 2147483647, _now() from job j where j.id = any (job_ids)
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
+end
+$$;
+
+comment on function _record_reported_failures is 'Private: records that the current attempt of each job ended without a crash, although its last_error is that of an expired lease.';
+
+create or replace function _record_suspects(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_suspects(1000 + cardinality(job_ids));
+
+  with expired as (
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    from (
+      select j.id, j.attempt,
+        _may_be_suspect(j.last_error) and not exists (
+          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
+        ) as repeated,
+        j.attempt + 1 >= coalesce(
+          j.max_attempts,
+          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
+      from job j
+      where j.id = any (job_ids)
+    ) x
+  ), outdated as (
+    delete from suspect o
+    where o.job_id = any (array(select e.id from expired e where not e.suspected))
+  )
+  insert into suspect as s (job_id, attempt, max_held, since)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
+  from expired e
+  where e.suspected
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, since = excluded.since, holder = null,
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
 end
 $$;
 
@@ -912,6 +1036,26 @@ as $$
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
+create or replace function _store_run_limit(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into run_limit (job_id, token, max_run_time, sweep_at)
+  select u.id, 0, duration, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+end
+$$;
+
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -1073,6 +1217,36 @@ begin
   perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
 end
 $$;
+
+create or replace function _sweep_suspects(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from suspect s
+  where s.job_id = any (array(
+    select e.job_id
+    from suspect e
+    where e.job_id = any (examined)
+      and not exists (select from job j where j.id = e.job_id offset 0)
+    order by e.job_id
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
 
 create or replace function _sync_access_grants()
 returns void
@@ -1536,6 +1710,88 @@ comment on function get_progress is
   'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
   'attempt. Returns null if there is none or the job does not exist.';
 
+create or replace function heartbeat_many(
+  job_ids bigint[],
+  tokens bigint[],
+  extends interval[] default null,
+  progresses jsonb[] default null
+)
+returns table (
+  ordinal bigint,
+  job_id bigint,
+  outcome text,
+  lease_until timestamptz,
+  observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  done bigint[];
+  deadlines timestamptz[];
+  too_large bigint[];
+begin
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
+    '{extends,progresses}');
+  perform _check_lease('extend', e) from unnest(extends) e;
+  too_large := array(
+    select u.id from unnest(job_ids, progresses) u (id, progress)
+    where octet_length(u.progress::text) > 65536);
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
+      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  with updated as (
+    update job j
+    set lease_until = least(
+        clock + coalesce(
+          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
+          j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)),
+        (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
+      progress = coalesce(
+        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > _now()
+      and j.id <> all (too_large)
+    returning j.id, j.lease_until
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
+  into done, deadlines
+  from updated u;
+
+  return query
+  select u.ordinal, u.job_id,
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+      when u.job_id = any (too_large) then 'progress too large'
+      else _lost_or_gone(u.job_id) end,
+    case when done[width_bucket(u.job_id, done)] = u.job_id
+      then deadlines[width_bucket(u.job_id, done)] end,
+    clock
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
 language plpgsql
@@ -1570,6 +1826,118 @@ comment on function reserve_sweep is
   'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
   'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
   'call again. Errors: 22023.';
+
+create or replace function retry_many(
+  job_ids bigint[],
+  tokens bigint[],
+  errors text[] default null,
+  delays interval[] default null
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  failed bigint[];
+  failed_errors text[];
+  out_of_attempts bigint[];
+  last_errors text[];
+  stamp timestamptz;
+  done bigint[];
+  ambiguous bigint[];
+begin
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
+  perform _check_duration('delay', d) from unnest(delays) d;
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome
+      from retry_many(job_ids[i:last], tokens[i:last], errors[i:last], delays[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into failed, failed_errors, out_of_attempts, last_errors
+  from (
+    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+  if out_of_attempts is not null then
+    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
+  end if;
+
+  stamp := _register_job_lanes(batch.ids);
+  with updated as (
+    update job j
+    set run_at = stamp + coalesce(
+        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          coalesce(j.retry_max_delay, q.retry_max_delay),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case when j.turn is not null then _turn_holds_slot() end,
+      worker = null,
+      last_error = coalesce(
+        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (batch.ids)
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into done, ambiguous
+  from updated u;
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  perform _notify_job_queues(done);
+
+  return query
+  select u.ordinal, u.job_id,
+    case
+      when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
+      when u.job_id = any (out_of_attempts) then 'dead'
+      else _lost_or_gone(u.job_id)
+    end
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
 
 create or replace function schema_version()
 returns text
@@ -1637,7 +2005,8 @@ begin
       swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
   end loop;
   unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n)]);
+    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
+      _sweep_suspects(n)]);
   stranded := stranded + _repair_links(n);
   perform _sample_queues();
   fired := (_fire_due_schedules(n)).enqueued;

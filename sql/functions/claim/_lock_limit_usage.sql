@@ -5,9 +5,9 @@
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. An expired lease is
---         backdated before its capacity is reused, so that a heartbeat that is waiting for the row
---         cannot renew it.
+--         with an uncommitted ack, release or heartbeat counts as running. The row of an expired
+--         lease is rewritten unchanged before its capacity is reused. A heartbeat that read the row
+--         before the lease expired must then check it again, and cannot renew it.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -23,6 +23,7 @@ as $$
 declare
   clock timestamptz;
   state throttle;
+  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -48,21 +49,26 @@ begin
   end if;
 
   -- test point: limit usage read
-  update job j
-  set lease_until = least(j.lease_until, j.enqueued_at)
-  where j.id = any (array(
-    select x.id
-    from job x
-    where x.id = any (state.job_ids) and x.lease_until <= clock
-    for update skip locked));
+  with rewritten as (
+    update job j
+    set lease_until = j.lease_until
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.id = any (state.job_ids) and x.lease_until <= clock
+      for update skip locked))
+    returning j.id
+  )
+  select array_agg(w.id order by w.id) into expired from rewritten w;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
   cross join lateral (
     select from job j
-    where j.id = r.id and j.token = r.token and not _lease_is_revoked(j)
+    where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running;
+  ) running
+  where expired[width_bucket(r.id, expired)] is distinct from r.id;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted

@@ -2,8 +2,8 @@
 --
 -- Locks:  none. The caller has locked the jobs.
 -- Raises: nothing.
--- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. The end
---         of a lease that _lock_limit_usage has revoked is unknown, so the current time is used.
+-- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
+--         end is unknown, the current time is used.
 create or replace function _expiry_errors(job_ids bigint[])
 returns text[]
 language plpgsql
@@ -22,7 +22,7 @@ begin
       from run_limit r
       where r.job_id = j.id
         and r.token = j.token
-        and r.deadline <= case when _lease_is_revoked(j) then _now() else j.lease_until end
+        and r.deadline <= coalesce(_lease_end(j), _now())
     ), _expiry_error())
     from job j
     where j.id = any (job_ids)

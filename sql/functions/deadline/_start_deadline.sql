@@ -3,8 +3,8 @@
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  pop is exempt, because its lease must last until its ack. Table run_limit explains
---         why the callers test job.redrives and lane.linked first.
+-- Notes:  pop is exempt, because its lease must last until its ack. Claims call this only if
+--         the job has side rows or its queue has a limit.
 create or replace function _start_deadline(
   job_id bigint,
   old_token bigint,

@@ -2,7 +2,6 @@
 --
 -- Locks:  the jobs' rows, which the caller has just inserted, and their rows of run_limit.
 -- Raises: nothing.
--- Notes:  A non-null job.redrives makes claims look for the limit. Views show null as 0 too.
 create or replace function _store_run_limit(job_ids bigint[], duration interval)
 returns void
 language plpgsql
@@ -14,7 +13,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  update job j set redrives = 0 where j.id = any (job_ids) and j.redrives is null;
+  perform _flag_side_rows(job_ids);
   insert into run_limit (job_id, token, max_run_time, sweep_at)
   select u.id, 0, duration, _now() + interval '1 minute'
   from unnest(job_ids) u (id)

@@ -11,7 +11,9 @@ language sql
 stable
 as $$
   select
-    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome, coalesce(e.resume_at, e.run_at),
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+      else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,

@@ -21,7 +21,7 @@ declare
   latest bigint;
 begin
   for failed in
-    select j.id, j.attempt, j.worker, j.lease_until, j.last_error, (
+    select j.id, j.attempt, j.worker, _lease_end(j) as lease_end, j.last_error, (
       select e.number from job_error e where e.job_id = j.id order by e.number desc limit 1)
     from job j
     where j.id = any (ids)
@@ -37,7 +37,7 @@ begin
     insert into job_error (
       job_id, number, failed_job_id, failed_at, sweep_at, attempt, worker, error)
     values (
-      failed.id, latest, failed.id, least(clock, failed.lease_until),
+      failed.id, latest, failed.id, least(clock, failed.lease_end),
       case when latest = 1 then clock + interval '1 minute' end, failed.attempt, failed.worker,
       left(errors[width_bucket(failed.id, ids)], 8192));
   end loop;

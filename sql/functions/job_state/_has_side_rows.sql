@@ -1,8 +1,10 @@
--- _has_side_rows: returns whether a job may have options or state in side tables.
+-- _has_side_rows: returns whether a job may have options in side tables.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner reduces the row argument to one column.
+-- Notes:  False proves that the job has no such option, so that a plain job needs no lookup. True
+--         proves nothing: a redriven job has the flag too. Set it with _flag_side_rows.
+--         The planner reduces the row argument to one column.
 create or replace function _has_side_rows(j job)
 returns boolean
 language sql

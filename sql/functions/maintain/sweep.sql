@@ -63,7 +63,8 @@ begin
       swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
   end loop;
   unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n)]);
+    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
+      _sweep_suspects(n)]);
   stranded := stranded + _repair_links(n);
   perform _sample_queues();
   fired := (_fire_due_schedules(n)).enqueued;

@@ -32,6 +32,7 @@ declare
   last_errors text[];
   stamp timestamptz;
   done bigint[];
+  ambiguous bigint[];
 begin
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
@@ -94,9 +95,15 @@ begin
       and j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
-    returning j.id
+    returning j.id, j.last_error
   )
-  select coalesce(array_agg(u.id order by u.id), '{}') into done from updated u;
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into done, ambiguous
+  from updated u;
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
   perform _notify_job_queues(done);
 
   return query

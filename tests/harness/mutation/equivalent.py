@@ -84,7 +84,6 @@ EQUIVALENT = {
     ),
     "_record_link_outcome/comparison/j.run_at < 'infinity'": "_unpark_dependents then finds no job",
     "_record_link_outcome/fence/j.lease_until is null": "_unpark_dependents then finds no job",
-    "_record_suspects/clock/_now()": "the timestamp only scales a random delay",
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
