@@ -1422,6 +1422,22 @@ comment on column import_id.old_id is 'Id in the export.';
 comment on column import_id.new_id is 'Id in this database.';
 comment on column import_id.kind is 'job, queue or settings.';
 
+-- moved_jobs: the old ids of the jobs that have moved to another shard, up to 10,000 in each row.
+create table moved_jobs (
+  first_id bigint not null,
+  last_id bigint primary key,
+  moved_at timestamptz not null,
+  shard integer not null,
+  job_ids bigint[] not null
+);
+
+comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
+comment on column moved_jobs.first_id is 'Lowest id in job_ids.';
+comment on column moved_jobs.last_id is 'Highest id in job_ids.';
+comment on column moved_jobs.moved_at is 'Database time of the move.';
+comment on column moved_jobs.shard is 'Number of the shard that received the jobs.';
+comment on column moved_jobs.job_ids is 'Ids that the jobs had on this shard.';
+
 -- loose_end: a cleanup item, built by _cleanup_item or _slot_item.
 create type loose_end as (
   job_id bigint,
@@ -2319,6 +2335,7 @@ as $$
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
       ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
@@ -16987,7 +17004,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])
@@ -17987,6 +18004,298 @@ comment on function import_jobs is
   'for each record type, for existing_queue and for released_job; other calls return no rows. '
   'Errors: 22023, which names the invalid line; JQ004 if a dedup key is in use or a queue has '
   'another policy; JQ005; 25001 above READ COMMITTED.';
+
+-- _check_move: returns the ids of queues that can be moved to another shard together.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
+-- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
+--         Later releases must keep them, because an older package may run the move.
+create or replace function _check_move(queues text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  split text;
+begin
+  perform _lock_queue_table();
+  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
+  from queue q
+  join queue d on d.id = q.dead_letter_queue_id and d.current
+  where (q.id = any (ids)) <> (d.id = any (ids))
+    and (q.current or q.id = any (ids) or exists (
+      select from job j
+      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+        and j.settings = q.version))
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from its dead-letter queue'
+      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
+
+-- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
+--
+-- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
+--         waits for open producers; the rows of the jobs; as drop_queue.
+-- Raises: as drop_queue.
+-- Notes:  `deleted` counts the live and dead jobs up to last_job_id, which the other copy has too.
+--         Later jobs may exist only here, so they stay as dead jobs; `kept` counts them.
+--         new_shard is null if the move is being undone.
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  last_job_id bigint,
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  with live as (
+    delete from job j using unnest(queue_ids) q (id)
+    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+      and j.id <= last_job_id
+    returning j.id
+  ), dead as (
+    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  delete from link l where l.job_id = any (unfinished);
+  delete from job_error e where e.job_id = any (unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_moved_jobs(unfinished || finished, new_shard) where new_shard is not null;
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
+
+-- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
+--
+-- Locks:  as unschedule; the rows of schedule_declaration.
+-- Raises: nothing.
+-- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
+create or replace function _delete_moved_schedules(queues text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(
+    select s.name from schedule s where s.queue = any (queues) order by s.name);
+begin
+  perform unschedule(n) from unnest(names) n;
+  delete from schedule_declaration d
+  where (d.schedules && names or d.queues && queues)
+    and not exists (select from schedule s where s.name = any (d.schedules))
+    and not exists (
+      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
+end
+$$;
+
+comment on function _delete_moved_schedules is 'Private: deletes the schedules of queues that another shard now has.';
+
+-- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
+--         next tick.
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'schedule_owner', array(
+      select o::text from schedule_owner o
+      where o.schedule = any (names)
+        or o.state = 'pruned' and o.queues && queues
+          and not exists (select from schedule s where s.name = o.schedule)),
+    'schedule_declaration', array(
+      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+end
+$$;
+
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
+
+-- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
+--
+-- Locks:  the rows that it writes.
+-- Raises: JQ004 if a schedule with one of the names exists.
+-- Notes:  An export from release 0002 has no owners or declarations.
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  insert into schedule select * from unnest(moved);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
+
+comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
+
+-- _lock_for_move: locks the schedules and the live and dead jobs of queues, and counts the jobs.
+--
+-- Locks:  the rows of schedule, dead_job and job.
+-- Raises: nothing.
+-- Notes:  A tick that fired after this call would be missing from the copy. A job that is added
+--         later has an id above last_job_id.
+create or replace function _lock_for_move(queue_ids bigint[])
+returns table (jobs bigint, last_job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform from schedule s
+  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
+  order by s.name
+  for update;
+  return query
+  with dead as (
+    select d.id from dead_job d where d.queue_id = any (queue_ids) order by d.id for update
+  ), live as (
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j
+  )
+  select count(*), coalesce(max(u.id), 0) from (table dead union all table live) u;
+end
+$$;
+
+comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and counts the jobs.';
+
+-- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
+--
+-- Locks:  the rows of moved_jobs. The caller has called _lock_queue_table.
+-- Raises: nothing.
+create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  delete from moved_jobs m where m.moved_at < _now() - interval '30 days';
+  insert into moved_jobs (first_id, last_id, shard, moved_at, job_ids)
+  select min(n.id), max(n.id), new_shard, _now(), array_agg(n.id)
+  from (select u.id, row_number() over (order by u.id) as ordinal from unnest(ids) u (id)) n
+  group by n.ordinal / 10000
+  -- A restored backup can use an id again.
+  on conflict (last_id) do update
+  set (first_id, shard, moved_at, job_ids) = (
+    excluded.first_id, excluded.shard, excluded.moved_at, excluded.job_ids);
+end
+$$;
+
+comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
+
+-- job_moved_to: returns the shard to which a job has moved.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function job_moved_to(job_id bigint)
+returns integer
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (
+    select m.shard from moved_jobs m
+    where job_id between m.first_id and m.last_id and job_id = any (m.job_ids)
+    limit 1);
+end
+$$;
+
+comment on function job_moved_to is
+  'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
+  'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
 
 -- _begin_sweep: validates a call of sweep or sweep_queue, and repairs lanes and schedules.
 --

@@ -151,6 +151,7 @@ FUNCTIONS = {
         ("item", "count")),
     "job_links": Function("0002", "job", {"job_id": "bigint", "n": "integer"}, ("job_id",),
         ("job_id", "waits_for", "kind")),
+    "job_moved_to": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "list_jobs": Function("0001", "custom", {"queue": "text", "state": "text", "worker": "text",
         "payload_has": "jsonb", "after": "bigint", "n": "integer"}, (), ("job_id", "queue", "state",
         "priority", "run_at", "enqueued_at", "expires_at", "attempt", "max_attempts", "token",

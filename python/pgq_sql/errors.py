@@ -131,6 +131,16 @@ class ResultNotKept(PgqError):
     """The awaited job has no `keep_done` or is not stored, or its task stored no result."""
 
 
+class JobMoved(ResultNotKept):
+    """The awaited job has moved to another shard with its queue, and has a new id there."""
+
+    def __init__(
+        self, message: str, *, job_id: int | None = None, shard: int | None = None
+    ) -> None:
+        super().__init__(message, hint="Do not enqueue it again. Find it by its external id.")
+        self.job_id, self.shard = job_id, shard
+
+
 class WaitTimeout(PgqError, TimeoutError):
     """The awaited job did not end in time. The job is not affected."""
 

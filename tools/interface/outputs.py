@@ -108,6 +108,7 @@ router shards
 router grant pg_monitor observer
 router place later 1
 router move scratch 1
+router recover
 """.strip().splitlines()
 
 NEW_JOBS = {

@@ -35,6 +35,37 @@ begin
 end
 $$;
 
+create or replace function _check_move(queues text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  split text;
+begin
+  perform _lock_queue_table();
+  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
+  from queue q
+  join queue d on d.id = q.dead_letter_queue_id and d.current
+  where (q.id = any (ids)) <> (d.id = any (ids))
+    and (q.current or q.id = any (ids) or exists (
+      select from job j
+      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+        and j.settings = q.version))
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from its dead-letter queue'
+      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
+
 create or replace function _claim_grouped(
   queue text,
   worker text,
@@ -172,6 +203,86 @@ begin
 end
 $$;
 
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  last_job_id bigint,
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  with live as (
+    delete from job j using unnest(queue_ids) q (id)
+    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+      and j.id <= last_job_id
+    returning j.id
+  ), dead as (
+    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  delete from link l where l.job_id = any (unfinished);
+  delete from job_error e where e.job_id = any (unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_moved_jobs(unfinished || finished, new_shard) where new_shard is not null;
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
+
+create or replace function _delete_moved_schedules(queues text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(
+    select s.name from schedule s where s.queue = any (queues) order by s.name);
+begin
+  perform unschedule(n) from unnest(names) n;
+  delete from schedule_declaration d
+  where (d.schedules && names or d.queues && queues)
+    and not exists (select from schedule s where s.name = any (d.schedules))
+    and not exists (
+      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
+end
+$$;
+
+comment on function _delete_moved_schedules is 'Private: deletes the schedules of queues that another shard now has.';
+
 create or replace function _expire_jobs(n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -252,6 +363,31 @@ begin
 end
 $$;
 
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'schedule_owner', array(
+      select o::text from schedule_owner o
+      where o.schedule = any (names)
+        or o.state = 'pruned' and o.queues && queues
+          and not exists (select from schedule s where s.name = o.schedule)),
+    'schedule_declaration', array(
+      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+end
+$$;
+
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
+
 create or replace function _flag_queue_side_rows(queue_id bigint)
 returns void
 language plpgsql
@@ -311,6 +447,51 @@ as $$
     end
 $$;
 
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  insert into schedule select * from unnest(moved);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
+
+comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -351,6 +532,7 @@ as $$
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
       ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),
@@ -454,6 +636,33 @@ immutable
 return nullif(j.lease_until, j.enqueued_at);
 
 comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
+
+create or replace function _lock_for_move(queue_ids bigint[])
+returns table (jobs bigint, last_job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform from schedule s
+  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
+  order by s.name
+  for update;
+  return query
+  with dead as (
+    select d.id from dead_job d where d.queue_id = any (queue_ids) order by d.id for update
+  ), live as (
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j
+  )
+  select count(*), coalesce(max(u.id), 0) from (table dead union all table live) u;
+end
+$$;
+
+comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and counts the jobs.';
 
 create or replace function _lock_limit_usage(target queue)
 returns throttle
@@ -702,6 +911,27 @@ begin
   end loop;
 end
 $$;
+
+create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  delete from moved_jobs m where m.moved_at < _now() - interval '30 days';
+  insert into moved_jobs (first_id, last_id, shard, moved_at, job_ids)
+  select min(n.id), max(n.id), new_shard, _now(), array_agg(n.id)
+  from (select u.id, row_number() over (order by u.id) as ordinal from unnest(ids) u (id)) n
+  group by n.ordinal / 10000
+  -- A restored backup can use an id again.
+  on conflict (last_id) do update
+  set (first_id, shard, moved_at, job_ids) = (
+    excluded.first_id, excluded.shard, excluded.moved_at, excluded.job_ids);
+end
+$$;
+
+comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
 
 create or replace function _record_reported_failures(job_ids bigint[])
 returns void
@@ -1021,7 +1251,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
         ('unlogged', array['import_line', 'import_id'])
@@ -1792,6 +2022,25 @@ begin
 end
 $$;
 
+create or replace function job_moved_to(job_id bigint)
+returns integer
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (
+    select m.shard from moved_jobs m
+    where job_id between m.first_id and m.last_id and job_id = any (m.job_ids)
+    limit 1);
+end
+$$;
+
+comment on function job_moved_to is
+  'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
+  'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
+
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
 language plpgsql
@@ -2057,6 +2306,8 @@ $$;
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
 
+comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
+
 comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
 
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
@@ -2064,6 +2315,16 @@ comment on table schedule_owner is 'Owners of schedules. Written by declare_sche
 comment on column job.redrives is
   'Number of redrives; null means none. A value that is not null also makes claims look for the '
   'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
+
+comment on column moved_jobs.first_id is 'Lowest id in job_ids.';
+
+comment on column moved_jobs.job_ids is 'Ids that the jobs had on this shard.';
+
+comment on column moved_jobs.last_id is 'Highest id in job_ids.';
+
+comment on column moved_jobs.moved_at is 'Database time of the move.';
+
+comment on column moved_jobs.shard is 'Number of the shard that received the jobs.';
 
 comment on column schedule_declaration.application is 'Name of the application.';
 

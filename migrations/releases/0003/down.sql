@@ -4,11 +4,13 @@ do $$
 begin
   perform _lock_for_migration('{
     {job, comment}, {access_grant, share row exclusive}, {last_sweep, sequence},
+    {moved_jobs, access exclusive},
     {schedule_declaration, access exclusive}, {schedule_owner, access exclusive}}');
 end $$;
 
 -- After the definitions.
 
+drop table moved_jobs;
 drop sequence last_sweep;
 drop table schedule_declaration, schedule_owner;
 

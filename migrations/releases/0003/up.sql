@@ -27,6 +27,14 @@ create table schedule_owner (
   changed_at timestamptz not null
 );
 
+create table moved_jobs (
+  first_id bigint not null,
+  last_id bigint primary key,
+  moved_at timestamptz not null,
+  shard integer not null,
+  job_ids bigint[] not null
+);
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
@@ -37,6 +45,7 @@ begin
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
       values ('last_sweep'::regclass, 'timeline'::regclass),
+        ('moved_jobs', 'queue'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule')
     ) t (added, model)
     join pg_class c on c.oid = t.model

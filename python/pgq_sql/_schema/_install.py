@@ -11,6 +11,7 @@ import psycopg
 from psycopg import sql
 
 from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
+from .._db._timeouts import LIFT_DURATION_LIMITS
 from ..errors import PgqError, VersionMismatch
 from . import _releases
 from ._releases import BASE
@@ -225,6 +226,7 @@ def migrate(
             if choose(state.release) == state.release and not has_work:
                 return Change(state.release, state.release)
         conn.rollback()  # Releases the read locks, which another migration may be waiting for.
+        conn.execute(LIFT_DURATION_LIMITS)
         return replace(apply(_runner(conn), schema, choose, storage), repaired=damaged)
 
 

@@ -2,6 +2,18 @@
 
 from ..models import Shard
 from ._admin import add_shard, grant, install, place, script, shards, upgrade
-from ._move import move
+from ._move import RecoveredMove, move, recover
 
-__all__ = ["Shard", "add_shard", "grant", "install", "move", "place", "script", "shards", "upgrade"]
+__all__ = [
+    "RecoveredMove",
+    "Shard",
+    "add_shard",
+    "grant",
+    "install",
+    "move",
+    "place",
+    "recover",
+    "script",
+    "shards",
+    "upgrade",
+]

@@ -1,71 +1,48 @@
-"""Moves queues to another shard.
+"""Moves queues to another shard, and finishes or undoes an interrupted move.
 
 Three transactions commit in this order: the copy on the target, the route, and the deletion on the
-source. The route therefore always names a complete queue. Both copies are paused until the end, so
-an interrupted move runs no job twice.
+source. The route therefore always names a complete queue. Both copies are paused, and only that one
+is resumed, so an interrupted move runs no job twice. The router's journal says how far a move got.
 """
 
 from __future__ import annotations
 
+import logging
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, LiteralString
 
 import psycopg
-from psycopg import sql
 
 from .._db._conninfo import Connection
 from .._schema._install import SCHEMA
 from ..client import Client
-from ..errors import InvalidArgument, InvalidState
+from ..errors import InvalidArgument, InvalidState, PgqError
+from . import _journal
 from ._admin import _connect_shard, _router
 from ._catalog import set_path
 from ._generate import PORTABLE_FORMATS
+from ._move_shard import MoveShard, configure, value
+from ._move_shard_0002 import MoveShard0002
 
-_SPLIT_DEAD_LETTERS = """
-    select format('queue "%%s" has used the dead-letter queue "%%s"', q.name, d.name)
-    from queue q join queue d on d.id = q.dead_letter_queue_id and d.current
-    where (q.id = any (%(ids)s)) <> (d.id = any (%(ids)s))
-      and (q.current or q.id = any (%(ids)s) or q.version in (select settings from job))"""
-_RUNNING = """
-    select count(*) from job where _queue_of(lane_id) = any (%(ids)s) and lease_until > _now()"""
-_LOCK_JOBS = """
-    with live as (select from job where _queue_of(lane_id) = any (%(ids)s) order by id for update),
-      dead as (select from dead_job where queue_id = any (%(ids)s) order by id for update)
-    select (select count(*) from live) + (select count(*) from dead)"""
-_TAKE_SCHEDULES = {
-    "schedule_option": b"""
-        delete from schedule_option o using schedule s
-        where s.name = o.schedule and s.queue = any (%s) returning o::text""",
-    "schedule_owner": b"""
-        delete from schedule_owner o using schedule s
-        where s.name = o.schedule and s.queue = any (%s) returning o::text""",
-    "schedule": b"delete from schedule s where s.queue = any (%s) returning s::text",
-}
-_HAS_TABLE = "select to_regclass(%(table)s) is not null"
-# The new shard may remember a pruned schedule of the same name.
-_FORGET_PRUNED = b"""
-    delete from schedule_owner where schedule = (%s::schedule_owner).schedule
-      and state = 'pruned'"""
-# A schedule that skips overlapping ticks needs the new id of its last job.
-_FIND_LAST_JOBS = """
-    update schedule s
-    set last_job_id = (
-      select max(j.job_id) from jobs j
-      where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
-    where s.queue = any (%s)"""
-_DELETE_JOBS = """
-    with live as (delete from job where _queue_of(lane_id) = any (%(ids)s) returning id),
-      dead as (delete from dead_job where queue_id = any (%(ids)s) returning id),
-      done as (delete from done_job where queue_id = any (%(ids)s) returning id),
-      legacy as (delete from done_job_legacy where queue_id = any (%(ids)s)),
-      unfinished as (table live union all table dead),
-      links as (delete from link where job_id in (table unfinished)),
-      errors as (delete from job_error where job_id in (table unfinished union all table done)),
-      names as (delete from job_external_id where queue_id = any (%(ids)s))
-    select count(*) from unfinished"""
+TIMEOUT = timedelta(minutes=1)
+
+log = logging.getLogger("pgq_sql.router")
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveredMove:
+    """An interrupted move that `recover` has finished or undone."""
+
+    queues: list[str]
+    shard: int
+    """The shard that has the queues now."""
+    finished: bool
+    """False if the move was undone."""
+    dead_jobs: int
+    """The number of jobs that were added to the other copy, and are now dead jobs on its shard."""
 
 
 def move(
@@ -73,100 +50,210 @@ def move(
     queues: Sequence[str],
     shard: int,
     *,
-    timeout: timedelta = timedelta(minutes=1),
+    timeout: timedelta = TIMEOUT,
     schema: str = SCHEMA,
+    warn: Callable[[str], None] | None = None,
 ) -> dict[str, int]:
     """Move queues of one shard to `shard`, with their jobs, schedules and subscriptions.
 
     Calls through the router wait during the copy, and the jobs get new ids. `timeout` limits the
-    wait for running jobs and for each lock. Return the counts of `import_jobs`.
+    wait for running jobs and for each lock. An interrupted move of these queues is first finished
+    or undone. Warnings go to `warn`, or else to the log. Return the counts of `import_jobs`.
     """
     if isinstance(queues, str) or not queues:
         raise InvalidArgument("queues must be a list of at least one name")
-    if not timedelta(milliseconds=1) <= timeout <= timedelta(days=1):
-        raise InvalidArgument("timeout must be between 1 ms and 1 day")
     names = sorted(set(queues))
-    with _router(dsn, schema) as guard, _router(dsn, schema) as router:
-        router.execute("select _require_owner()")
-        if not _value(guard, "select pg_try_advisory_xact_lock(hashtext('pgq_sql router'))"):
-            raise InvalidState("another move or an upgrade of the router is in progress")
-        for conn in (guard, router):
-            _limit_lock_waits(conn, timeout)
-        origin = _value(router, "select _route_all(%(names)s, null)", names=names)
-        if origin == shard:
-            raise InvalidState(f'queue "{names[0]}" is already routed to shard {shard}')
-        source, target = (
-            _Shard(_value(router, "select _conninfo(%(n)s::integer)", n=n), schema, timeout)
-            for n in (origin, shard)
-        )
-        with source.client, target.client:
-            return _Move(router, source, target, names).run(shard, guard)
+    cluster = _Cluster(dsn, schema, timeout, warn or log.warning)
+    attempt = _Move(cluster, names, shard)
+    try:
+        with cluster.exclusive() as guard:
+            for entry in cluster.unfinished():
+                if set(entry.queues) & set(names):
+                    finished = cluster.settle(entry).finished
+                    if finished and (entry.queues, entry.target) == (names, shard):
+                        return entry.counts or {}
+            attempt.run(guard)
+    except BaseException as error:
+        if attempt.entry_id is None or not attempt.settle_after(error):
+            raise
+    return attempt.counts
 
 
-class _Shard:
-    """Connects to a shard as the owner of its schema."""
+def recover(
+    dsn: str,
+    *,
+    timeout: timedelta = TIMEOUT,
+    schema: str = SCHEMA,
+    warn: Callable[[str], None] | None = None,
+) -> list[RecoveredMove]:
+    """Finish each interrupted move that has changed its route, and undo the others.
 
-    def __init__(self, dsn: str, schema: str, timeout: timedelta) -> None:
-        self.dsn, self.timeout = dsn, timeout
-        self.client = Client(dsn, schema=schema)
+    `timeout` limits the wait for each lock, and `warn` is as in `move`. The call can be repeated.
+    """
+    cluster = _Cluster(dsn, schema, timeout, warn or log.warning)
+    with cluster.exclusive():
+        return [cluster.settle(entry) for entry in cluster.unfinished()]
+
+
+@dataclass(frozen=True)
+class _Cluster:
+    """Opens one connection per transaction, so that idle_session_timeout closes none."""
+
+    dsn: str
+    schema: str
+    timeout: timedelta
+    warn: Callable[[str], None]
+
+    def __post_init__(self) -> None:
+        if not timedelta(milliseconds=1) <= self.timeout <= timedelta(days=1):
+            raise InvalidArgument("timeout must be between 1 ms and 1 day")
 
     @contextmanager
-    def transaction(self) -> Iterator[Connection]:
-        with _connect_shard(self.dsn, "See `pgq router shards`.") as conn:
-            conn.execute("set transaction isolation level read committed")
-            conn.execute(set_path(self.client.schema).encode())
-            for name, value in PORTABLE_FORMATS.values():
-                conn.execute("select set_config(%s, %s, true)", [name, value])
-            _limit_lock_waits(conn, self.timeout)
+    def router(self) -> Iterator[Connection]:
+        with _router(self.dsn, self.schema) as conn:
+            configure(conn, self.timeout)
             yield conn
+
+    @contextmanager
+    def exclusive(self) -> Iterator[Connection]:
+        """Yield a transaction on the router that excludes other moves and upgrades."""
+        with self.router() as guard:
+            guard.execute("select _require_owner()")
+            try:
+                guard.execute("select pg_advisory_xact_lock(hashtext('pgq_sql router'))")
+            except psycopg.errors.LockNotAvailable:
+                busy = "another move or an upgrade of the router is in progress"
+                raise InvalidState(busy) from None
+            yield guard
+
+    @contextmanager
+    def shard(self, router: Connection, number: int) -> Iterator[MoveShard]:
+        dsn = value(router, "select _conninfo(%s::integer)", number)
+        with (
+            Client(dsn, schema=self.schema) as client,
+            _connect_shard(dsn, "See `pgq router shards`.") as conn,
+        ):
+            configure(conn, self.timeout)
+            conn.execute(set_path(self.schema).encode())
+            for name, setting in PORTABLE_FORMATS.values():
+                conn.execute("select set_config(%s, %s, true)", [name, setting])
+            is_0002 = value(conn, "select schema_version()") == "0002"
+            yield (MoveShard0002 if is_0002 else MoveShard)(conn, client)
+
+    def unfinished(self) -> list[_journal.Entry]:
+        with self.router() as router:
+            return _journal.entries(router)
+
+    def settle(self, entry: _journal.Entry) -> RecoveredMove:
+        """Resume the copy that the route names, and delete the other if it exists."""
+        if entry.routed:
+            home, other, new_shard = entry.target, entry.source, entry.target
+            ids, last_job_id = entry.source_queue_ids, entry.source_last_job_id
+        else:
+            home, other, new_shard = entry.source, entry.target, None
+            ids, last_job_id = entry.target_queue_ids or [], entry.target_last_job_id
+        kept = 0
+        with self.router() as router:
+            with self.shard(router, home) as routed:
+                for queue in routed.existing(entry.paused):
+                    routed.client.resume_queue(queue, conn=routed.conn)
+            if last_job_id is not None:
+                with self.shard(router, other) as stale:
+                    if ids := stale.remaining(entry.queues, ids):
+                        _, kept = stale.delete(ids, last_job_id, new_shard)
+            _journal.end(router, entry.id)
+        if kept:
+            self.warn(
+                f"jobs were added on shard {other} after the move was interrupted ({kept}). They"
+                ' remain there as dead jobs with the reason "queue dropped".'
+            )
+        return RecoveredMove(entry.queues, home, entry.routed, kept)
 
 
 class _Move:
     """The steps of one move."""
 
-    def __init__(
-        self, router: Connection, source: _Shard, target: _Shard, queues: list[str]
-    ) -> None:
-        self.router, self.source, self.target, self.queues = router, source, target, queues
-        self.ids: list[int] = []
+    def __init__(self, cluster: _Cluster, queues: list[str], target: int) -> None:
+        self.cluster, self.queues, self.target = cluster, queues, target
+        self.entry_id: int | None = None
+        self.counts: dict[str, int] = {}
+        self.routing = False
 
-    def run(self, shard: int, guard: Connection) -> dict[str, int]:
-        """`guard` is a second transaction on the router, for the lock that outlasts the first."""
-        with self.source.transaction() as old, self.target.transaction() as new:
-            self._check(old, new)
-            paused = [q for q in self.queues if self.source.client.pause_queue(q, conn=old)]
-        with ExitStack() as undo:
-            for queue in paused:
-                undo.callback(self.source.client.resume_queue, queue)
-            with self.source.transaction() as old, self.target.transaction() as new:
-                self._wait_for_running_jobs(old)
-                guard.execute("select pg_advisory_xact_lock(_move_lock_key())")
-                for queue in self.queues:
-                    self.router.execute("select place_queue(%s, %s::integer, true)", [queue, shard])
-                counts = self._transfer(old, new)
-                undo.pop_all()
-                with _reporting_interruption():
-                    for conn in (new, self.router, old):
-                        conn.commit()
-                    for queue in paused:
-                        self.target.client.resume_queue(queue)
-        return counts
-
-    def _check(self, old: Connection, new: Connection) -> None:
-        self.ids = [_value(old, "select (_find_queue(%(q)s)).id", q=q) for q in self.queues]
-        if split := _value(old, _SPLIT_DEAD_LETTERS, ids=self.ids):
-            raise InvalidState(split, hint="Move both queues together.")
-        if taken := _value(
-            new, "select queue from queues where queue = any (%(q)s)", q=self.queues
+    def run(self, guard: Connection) -> None:
+        """`guard` holds the router's locks that outlast the change of route."""
+        cluster = self.cluster
+        with cluster.router() as router:
+            source = value(router, "select _route_all(%s, null)", self.queues)
+        if source == self.target:
+            raise InvalidState(f'queue "{self.queues[0]}" is already routed to shard {source}')
+        entry_id = self._pause(guard, source)
+        with (
+            cluster.router() as router,
+            cluster.shard(guard, source) as old,
+            cluster.shard(guard, self.target) as new,
         ):
-            raise InvalidState(
-                f'queue "{taken}" already exists on the target shard',
-                hint="If an interrupted move left it there, remove that copy.",
-            )
+            self._wait_for_running_jobs(old)
+            guard.execute("select pg_advisory_xact_lock(_move_lock_key())")
+            for queue in self.queues:
+                router.execute("select place_queue(%s, %s::integer, true)", [queue, self.target])
+            self._transfer(entry_id, old, new)
+            _journal.record_route(router, entry_id)
+            new.conn.commit()
+            self.routing = True
+            router.commit()
+            old.conn.commit()
+        for entry in cluster.unfinished():
+            if entry.id == entry_id:
+                cluster.settle(entry)
 
-    def _wait_for_running_jobs(self, old: Connection) -> None:
-        deadline = time.monotonic() + self.source.timeout.total_seconds()
-        while running := _value(old, _RUNNING, ids=self.ids):
+    def settle_after(self, error: BaseException) -> bool:
+        """Undo the move, or finish it if the route has changed. Return whether it is finished."""
+        cluster = replace(self.cluster, timeout=max(self.cluster.timeout, TIMEOUT))
+        try:
+            with cluster.exclusive() as guard:
+                for entry in cluster.unfinished():
+                    if entry.id == self.entry_id:
+                        return cluster.settle(entry).finished
+                routed: int = value(guard, "select _placed_on(%s)", self.queues[0])
+                return self.routing and routed == self.target
+        except (psycopg.Error, PgqError, KeyboardInterrupt) as failure:
+            raise InvalidState(
+                "the move was interrupted and the queues may be paused",
+                detail=str(error) or str(failure),
+                hint="When the router and both shards are reachable, repeat the command or run"
+                " `pgq router recover`.",
+            ) from failure
+
+    def _check(self, old: MoveShard, new: MoveShard) -> list[int]:
+        ids = old.check(self.queues)
+        if taken := new.existing(self.queues):
+            raise InvalidState(
+                f'queue "{taken[0]}" already exists on the target shard',
+                hint="Drop that queue, or choose another shard.",
+            )
+        return ids
+
+    def _pause(self, guard: Connection, source: int) -> int:
+        """Record the move in the journal, pause the queues, and return the id of the entry."""
+        cluster = self.cluster
+        with cluster.shard(guard, source) as old, cluster.shard(guard, self.target) as new:
+            ids = self._check(old, new)
+            paused = [q for q in self.queues if old.client.pause_queue(q, conn=old.conn)]
+            split = list(old.split_workers(self.queues))
+            with cluster.router() as router:
+                shards = source, self.target
+                self.entry_id = _journal.begin(router, self.queues, paused, shards, ids)
+        for worker, moving, staying in split:
+            cluster.warn(
+                f'worker "{worker}" serves queues that move to shard {self.target}'
+                f" ({', '.join(moving)}) and queues that stay on shard {source}"
+                f" ({', '.join(staying)}). A worker uses one shard, so run one for each."
+            )
+        return self.entry_id
+
+    def _wait_for_running_jobs(self, old: MoveShard) -> None:
+        deadline = time.monotonic() + self.cluster.timeout.total_seconds()
+        while running := old.running(self.queues):
             if time.monotonic() > deadline:
                 raise InvalidState(
                     f"nothing was moved because jobs are still running ({running})",
@@ -174,80 +261,33 @@ class _Move:
                 )
             time.sleep(0.1)
 
-    def _lock_jobs(self, old: Connection) -> int:
-        """Lock and count the live and dead jobs. A claim from before the pause may commit late."""
+    def _lock(self, old: MoveShard, ids: list[int]) -> tuple[int, int]:
+        """Lock the jobs when none is running. A claim from before the pause may commit late."""
         while True:
-            with old.transaction():
-                locked: int = _value(old, _LOCK_JOBS, ids=self.ids)
-                if not _value(old, _RUNNING, ids=self.ids):
+            with old.conn.transaction():
+                locked = old.lock(ids)
+                if not old.running(self.queues):
                     return locked
                 raise psycopg.Rollback
             self._wait_for_running_jobs(old)
 
-    def _transfer(self, old: Connection, new: Connection) -> dict[str, int]:
-        for conn in (old, new):
-            conn.execute("select _lock_queue_table()")
-        self._check(old, new)
-        # A tick that fired after this would be missing from the export.
-        old.execute("select from schedule where queue = any (%s) for update", [self.queues])
-        locked = self._lock_jobs(old)
-        with old.cursor("pgq_move") as export:
-            export.execute("select export_jobs(%s)", [self.queues])
-            counts = self.target.client.import_jobs((line for (line,) in export), conn=new)
-        self._move_schedules(old, new)
-        subscriptions = "select pattern, queue from subscriptions where queue = any (%s)"
-        for pattern, queue in old.execute(subscriptions, [self.queues]):
-            self.target.client.subscribe(pattern=pattern, queue=queue, conn=new)
-        self._drop(old, locked)
-        return counts
-
-    def _move_schedules(self, old: Connection, new: Connection) -> None:
-        """Copy the rows, because `schedule()` would not keep the next tick."""
-        for table, statement in _TAKE_SCHEDULES.items():
-            if not all(_value(conn, _HAS_TABLE, table=table) for conn in (old, new)):
-                continue
-            insert = sql.SQL("insert into {0} select (%s::{0}).*").format(sql.Identifier(table))
-            rows = old.execute(statement, [self.queues]).fetchall()
-            if table == "schedule_owner":
-                new.cursor().executemany(_FORGET_PRUNED, rows)
-            new.cursor().executemany(insert, rows)
-        new.execute(_FIND_LAST_JOBS, [self.queues])
-
-    def _drop(self, old: Connection, copied: int) -> None:
-        # Wait for open transactions that have enqueued without the router.
-        old.execute(
-            "select pg_advisory_xact_lock(_lane_lock_key(id))"
-            " from lane where _queue_of(id) = any (%s)",
-            [self.ids],
-        )
-        if _value(old, _DELETE_JOBS, ids=self.ids) != copied:
+    def _transfer(self, entry_id: int, old: MoveShard, new: MoveShard) -> None:
+        ids = self._check(old, new)
+        for queue in self.queues:
+            if old.client.pause_queue(queue, conn=old.conn):
+                raise InvalidState(f'nothing was moved because queue "{queue}" was resumed')
+        jobs, last_job_id = self._lock(old, ids)
+        with old.export(self.queues) as lines:
+            self.counts = new.client.import_jobs(lines, conn=new.conn)
+        new.import_schedules(old.export_schedules(self.queues))
+        for pattern, queue in old.subscriptions(self.queues):
+            new.client.subscribe(pattern=pattern, queue=queue, conn=new.conn)
+        if old.delete(ids, last_job_id, self.target) != (jobs, 0):
             raise InvalidState(
                 "nothing was moved because jobs were added on the shard during the copy",
                 hint="Stop the producers that do not use the router.",
             )
-        old.execute("update queue set dead_letter_queue_id = null where id = any (%s)", [self.ids])
-        for queue in self.queues:
-            self.source.client.drop_queue(queue, conn=old)
-
-
-@contextmanager
-def _reporting_interruption() -> Iterator[None]:
-    try:
-        yield
-    except (psycopg.Error, KeyboardInterrupt) as error:
-        raise InvalidState(
-            "the move was interrupted and the queues are paused",
-            detail=str(error),
-            hint="The shard that queue_shard() returns has every job. Remove the copy on the other"
-            " shard, if any, and resume the queues.",
-        ) from error
-
-
-def _limit_lock_waits(conn: Connection, timeout: timedelta) -> None:
-    milliseconds = timeout // timedelta(milliseconds=1)
-    conn.execute("select set_config('lock_timeout', %s, true)", [str(milliseconds)])
-
-
-def _value(conn: Connection, query: LiteralString, **values: object) -> Any:
-    row = conn.execute(query, values).fetchone()
-    return row[0] if row else None
+        new_ids = new.check(self.queues)
+        last_job_ids = last_job_id, new.lock(new_ids)[1]
+        with self.cluster.router() as journal:
+            _journal.record_copy(journal, entry_id, new_ids, last_job_ids, self.counts)

@@ -52,6 +52,7 @@ as $$
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
       ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
       ('pop', 'function', '{worker}', '0001', 'worker'),
       ('wait_begin', 'function', '{worker}', '0001', 'worker'),
       ('wait_end', 'function', '{worker}', '0001', 'worker'),

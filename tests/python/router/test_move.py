@@ -9,7 +9,7 @@ import pytest
 
 from pgq_sql import Client, InvalidArgument, InvalidState, QueueNotFound, router
 from pgq_sql.outbox import Forwarder
-from pgq_sql.router._move import _Move
+from pgq_sql.router._move_shard import MoveShard
 from support.cli import pgq_json
 from support.servers import wait_for_lock, wait_until
 
@@ -89,6 +89,7 @@ def test_state_survives_a_move_and_the_move_back(cluster, clients):
         "select j.headers from pgq_sql.schedule s join pgq_sql.job j on j.id = s.last_job_id",
         "table pgq_sql.schedule_option",
         "table pgq_sql.schedule_owner",
+        "table pgq_sql.schedule_declaration",
         "select child from pgq_sql.link",
     )
     before = [rows(cluster.shards[1], query) for query in queries]
@@ -131,21 +132,22 @@ def test_calls_for_all_shards_wait_until_the_old_copy_is_gone(
     cluster.place("other", 0)
     front.subscribe(pattern="t", queue="q")
     front.schedule("s", "q", cron="@yearly")
-    drop, calls = _Move._drop, []
+    drop, calls = MoveShard.delete, []
 
-    def drop_and_call(move, source, copied):
-        drop(move, source, copied)
+    def drop_and_call(source, *arguments):
+        counts = drop(source, *arguments)
         calls.append(pool.submit(caller.execute, f"select pgq_sql.{call}"))
         wait_for_lock(observer, caller.info.backend_pid)
-        commit = source.commit
+        commit = source.conn.commit
 
         def commit_last():
             wait_for_lock(observer, caller.info.backend_pid)
             commit()
 
-        source.commit = commit_last
+        source.conn.commit = commit_last
+        return counts
 
-    monkeypatch.setattr(_Move, "_drop", drop_and_call)
+    monkeypatch.setattr(MoveShard, "delete", drop_and_call)
     with (
         psycopg.connect(cluster.dsn, autocommit=True) as caller,
         psycopg.connect(cluster.dsn, autocommit=True) as observer,
@@ -172,30 +174,12 @@ def test_rejected_move_changes_nothing(cluster, clients, monkeypatch):
     (job,) = old.claim("q", "w")
     rejected(InvalidState, "still running", timeout=timedelta(milliseconds=50))
     old.release(job.job_id, job.token)
-    monkeypatch.setattr(_Move, "_move_schedules", lambda *_: old.enqueue("q"))
+    monkeypatch.setattr(MoveShard, "import_schedules", lambda *_: old.enqueue("q"))
     rejected(InvalidState, "added on the shard")
+    monkeypatch.setattr(MoveShard, "running", lambda *_: old.resume_queue("q") and 0)
+    rejected(InvalidState, "was resumed")
     new.create_queue("q")
     rejected(InvalidState, "already exists")
     cluster.place("other", 1, dead_letter_queue="q")
     rejected(InvalidState, "dead-letter queue")
     assert front.queue_stats("q").ready == 2
-
-
-@pytest.mark.parametrize("lost", ["router", "source"])
-def test_interrupted_move_leaves_two_paused_copies(cluster, clients, monkeypatch, lost):
-    front, old, new = clients
-    front.enqueue("q", 1)
-    drop = _Move._drop
-
-    def drop_and_disconnect(move, source, copied):
-        drop(move, source, copied)
-        (move.router if lost == "router" else source).close()
-
-    monkeypatch.setattr(_Move, "_drop", drop_and_disconnect)
-    with pytest.raises(InvalidState, match="interrupted"):
-        router.move(cluster.dsn, ["q"], 2)
-    assert old.pop("q") == new.pop("q") == []
-    routed, stale = (old, new) if lost == "router" else (new, old)
-    stale.drop_queue("q", force=True)
-    front.resume_queue("q")
-    assert [job.payload for job in routed.pop("q")] == [1]

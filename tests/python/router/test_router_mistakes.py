@@ -9,7 +9,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, Worker, router
-from pgq_sql.router._move import _Move
+from pgq_sql.router._move_shard import MoveShard
 from support.cli import UNREACHABLE, pgq
 from support.servers import wait_until
 from support.workers import running
@@ -42,7 +42,9 @@ def test_job_of_another_shard(cluster):
 
 def test_sigterm_during_a_move_resumes_the_queue(cluster, monkeypatch):
     cluster.place("q", 1)
-    monkeypatch.setattr(_Move, "_move_schedules", lambda *_: os.kill(os.getpid(), signal.SIGTERM))
+    monkeypatch.setattr(
+        MoveShard, "import_schedules", lambda *_: os.kill(os.getpid(), signal.SIGTERM)
+    )
     pgq(cluster.dsn, "router", "move", "q", "2", fails=True)
     with Client(cluster.dsn) as client:
         assert (client.queue_shard("q").shard, client.queue_stats("q").paused) == (1, False)

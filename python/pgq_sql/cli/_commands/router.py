@@ -86,7 +86,7 @@ def move(
     # Raise KeyboardInterrupt on SIGTERM too, so that the move resumes the queues that it paused.
     previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        counts = router.move(ctx.dsn, queues, shard, timeout=timeout, schema=ctx.schema)
+        counts = router.move(ctx.dsn, queues, shard, timeout=timeout, schema=ctx.schema, warn=warn)
     finally:
         signal.signal(signal.SIGTERM, previous)
     # Report the move now, because it is complete even if the check below fails.
@@ -95,6 +95,17 @@ def move(
     for queue in queues:
         if ctx.client.queue_stats(queue).paused:
             warn(f'queue "{queue}" was paused before the move. To resume it: pgq resume {queue}')
+
+
+@group.command()
+@command()
+def recover(
+    ctx: Invocation, timeout: Annotated[Any, duration_option("Time to wait for locks.")] = "60s"
+) -> Result:
+    """Finish interrupted moves that have changed the route, and undo the others."""
+    moves = router.recover(ctx.dsn, timeout=timeout, schema=ctx.schema, warn=warn)
+    rows = [(", ".join(m.queues), "finished" if m.finished else "undone", m.shard) for m in moves]
+    return Result(moves, Table(("queues", "move", "shard"), rows, if_empty="no interrupted moves"))
 
 
 @group.command()

@@ -8,6 +8,7 @@ from psycopg.rows import scalar_row
 
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
 from .base import BaseClient
 
@@ -36,6 +37,7 @@ class Transferring(BaseClient):
         call = self._database.statements.call("export_jobs", arguments)
         with translated():
             async with self._database.transaction() as own:
+                await own.execute(LIFT_TIMEOUTS)
                 await own.execute("set local client_encoding = 'UTF8'")
                 async with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
                     await cursor.execute(*with_literals(*call))
@@ -59,6 +61,8 @@ class Transferring(BaseClient):
             raise TypeError(f"lines must be an iterable of str, not {type(lines).__name__}")
         if conn is None:
             async with self._database.transaction() as own:
+                with translated():
+                    await own.execute(LIFT_TIMEOUTS)
                 return await self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
 from ..._db._caller_transaction import Joinable
+from ...errors import JobMoved, NotAllowed, VersionMismatch
 from ...models import JobResult
 from .._variants import sleep
 from .._waiting import Pauses, current_hook, result_of
@@ -23,15 +25,30 @@ class ReadingResults(BaseClient):
         rows = self._rows(conn, "get_result", job_id=job_id)
         return JobResult(*rows[0]) if rows else None
 
+    def job_moved_to(self, job_id: int, *, conn: Joinable | None = None) -> int | None:
+        """Return the shard to which a job has moved with its queue, or None if it has not.
+
+        Requires schema release 0003.
+        """
+        shard: int | None = self._value(conn, "job_moved_to", job_id=job_id)
+        return shard
+
     def wait(self, job_id: int, timeout: float | timedelta | None = None) -> Any:
         """Wait until a job has ended, and return its result.
 
         Raises `JobFailed` if the job is dead or cancelled, `WaitTimeout` after `timeout` seconds,
-        and `ResultNotKept` at once if the job has no `keep_done` or is not stored. Commit the
-        enqueue first. Holds no connection between polls. Requires schema release 0002.
+        and `ResultNotKept` at once if the job has no `keep_done` or is not stored. Its subclass
+        `JobMoved` means that the job's queue has moved to another shard. Commit the enqueue first.
+        Holds no connection between polls. Requires schema release 0002.
         """
         pauses, hook = Pauses(job_id, timeout), current_hook()
         while (found := self.get_result(job_id)) and found.state == "live" and found.kept:
             if not (hook and hook.polled(job_id, timeout is not None)):
                 sleep(pauses.next())
+        if found is None:
+            # Release 0002 lacks the function, and a role may have a grant on get_result alone.
+            with suppress(VersionMismatch, NotAllowed):
+                if (shard := self.job_moved_to(job_id)) is not None:
+                    moved = f"job {job_id} has moved to shard {shard} and has a new id there"
+                    raise JobMoved(moved, job_id=job_id, shard=shard)
         return result_of(job_id, found)

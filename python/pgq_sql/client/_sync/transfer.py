@@ -8,6 +8,7 @@ from psycopg.rows import scalar_row
 
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import Joinable
+from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
 from .base import BaseClient
 
@@ -35,6 +36,7 @@ class Transferring(BaseClient):
             return
         call = self._database.statements.call("export_jobs", arguments)
         with translated(), self._database.transaction() as own:
+            own.execute(LIFT_TIMEOUTS)
             own.execute("set local client_encoding = 'UTF8'")
             with own.cursor("pgq_export", row_factory=scalar_row) as cursor:
                 cursor.execute(*with_literals(*call))
@@ -58,6 +60,8 @@ class Transferring(BaseClient):
             raise TypeError(f"lines must be an iterable of str, not {type(lines).__name__}")
         if conn is None:
             with self._database.transaction() as own:
+                with translated():
+                    own.execute(LIFT_TIMEOUTS)
                 return self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):

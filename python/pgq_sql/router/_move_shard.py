@@ -1,0 +1,106 @@
+"""The calls that a move makes on one shard. The queue rules are in sql/functions/move/."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import timedelta
+from fnmatch import fnmatchcase
+from typing import Any, LiteralString
+
+from psycopg.types.json import Jsonb
+
+from .._db._conninfo import Connection
+from .._db._timeouts import LIFT_TIMEOUTS
+from ..client import Client
+
+Schedules = dict[str, list[str]]
+"""The rows of each schedule table, as text."""
+
+# The order of the commits must hold after a crash. The server must also notice a lost client,
+# because no timeout ends the transaction.
+_SETTINGS = """
+    select set_config('lock_timeout', %s, true), set_config('tcp_keepalives_idle', '10', true),
+      set_config('tcp_keepalives_interval', '5', true),
+      set_config('synchronous_commit',
+        coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true)"""
+
+
+def configure(conn: Connection, timeout: timedelta) -> None:
+    """Replace the server's timeouts with `timeout` for each lock, until the transaction ends."""
+    conn.execute(LIFT_TIMEOUTS)
+    conn.execute(_SETTINGS, [str(timeout // timedelta(milliseconds=1))])
+
+
+def value(conn: Connection, query: LiteralString, *values: object) -> Any:
+    """Return the first value of a query, or None if it has no row."""
+    row = conn.execute(query, values).fetchone()
+    return row[0] if row else None
+
+
+class MoveShard:
+    """A transaction on a shard, as the owner of its schema."""
+
+    def __init__(self, conn: Connection, client: Client) -> None:
+        self.conn, self.client = conn, client
+
+    def check(self, queues: list[str]) -> list[int]:
+        """Block changes to queues, reject queues that cannot move, and return their ids."""
+        return list(value(self.conn, "select _check_move(%s)", queues))
+
+    def lock(self, ids: list[int]) -> tuple[int, int]:
+        """Lock the schedules and unfinished jobs. Return the number of jobs and the highest id."""
+        ((jobs, last_job_id),) = self.conn.execute("select * from _lock_for_move(%s)", [ids])
+        return jobs, last_job_id
+
+    def export_schedules(self, queues: list[str]) -> Schedules:
+        """Return the schedules of the queues."""
+        return dict(value(self.conn, "select _export_schedules(%s)", queues))
+
+    def import_schedules(self, schedules: Schedules) -> None:
+        """Store the schedules of another shard."""
+        self.conn.execute("select _import_schedules(%s)", [Jsonb(schedules)])
+
+    def delete(self, ids: list[int], last_job_id: int, new_shard: int | None) -> tuple[int, int]:
+        """Drop the queues. Return the numbers of deleted jobs and of later ones, which are dead."""
+        call = "select * from _delete_moved_queues(%s, %s, %s)"
+        ((deleted, kept),) = self.conn.execute(call, [ids, last_job_id, new_shard])
+        return deleted, kept
+
+    def existing(self, queues: list[str]) -> list[str]:
+        """Return those of the queues that exist, once every open change to queues has ended."""
+        self.conn.execute("select _lock_queue_table()")
+        query = "select array(select queue from queues where queue = any (%s) order by 1)"
+        return list(value(self.conn, query, queues))
+
+    def remaining(self, queues: list[str], ids: list[int]) -> list[int]:
+        """Return those of the ids that still belong to one of the queues."""
+        query = "select array(select (_find_queue(q)).id from unnest(%s::text[]) q)"
+        return [each for each in value(self.conn, query, self.existing(queues)) if each in ids]
+
+    def running(self, queues: list[str]) -> int:
+        """Return the number of running jobs."""
+        query = "select count(*) from jobs where queue = any (%s) and state = 'running'"
+        return int(value(self.conn, query, queues))
+
+    @contextmanager
+    def export(self, queues: list[str]) -> Iterator[Iterator[str]]:
+        """Stream the lines of an export."""
+        with self.conn.cursor("pgq_move") as cursor:
+            cursor.execute("select export_jobs(%s)", [queues])
+            yield (line for (line,) in cursor)
+
+    def subscriptions(self, queues: list[str]) -> list[tuple[str, str]]:
+        """Return the pattern and the queue of each subscription."""
+        query = "select pattern, queue from subscriptions where queue = any (%s)"
+        return self.conn.execute(query, [queues]).fetchall()
+
+    def split_workers(self, queues: list[str]) -> Iterator[tuple[str, list[str], list[str]]]:
+        """Yield each worker that serves some of the queues and others, with both lists."""
+        names = [name for (name,) in self.conn.execute("select queue from queues order by 1")]
+        query = "select distinct worker, queues from workers where state in ('live', 'stalled')"
+        for worker, patterns in self.conn.execute(query + " order by 1, 2").fetchall():
+            served = [name for name in names if any(fnmatchcase(name, p) for p in patterns)]
+            moving = [name for name in served if name in queues]
+            if moving and moving != served:
+                yield worker, moving, [name for name in served if name not in queues]

@@ -1,0 +1,34 @@
+-- _check_move: returns the ids of queues that can be moved to another shard together.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
+-- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
+--         Later releases must keep them, because an older package may run the move.
+create or replace function _check_move(queues text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  split text;
+begin
+  perform _lock_queue_table();
+  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
+  from queue q
+  join queue d on d.id = q.dead_letter_queue_id and d.current
+  where (q.id = any (ids)) <> (d.id = any (ids))
+    and (q.current or q.id = any (ids) or exists (
+      select from job j
+      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+        and j.settings = q.version))
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from its dead-letter queue'
+      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  return ids;
+end
+$$;

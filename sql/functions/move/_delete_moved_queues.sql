@@ -1,0 +1,63 @@
+-- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
+--
+-- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
+--         waits for open producers; the rows of the jobs; as drop_queue.
+-- Raises: as drop_queue.
+-- Notes:  `deleted` counts the live and dead jobs up to last_job_id, which the other copy has too.
+--         Later jobs may exist only here, so they stay as dead jobs; `kept` counts them.
+--         new_shard is null if the move is being undone.
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  last_job_id bigint,
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  with live as (
+    delete from job j using unnest(queue_ids) q (id)
+    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+      and j.id <= last_job_id
+    returning j.id
+  ), dead as (
+    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  delete from link l where l.job_id = any (unfinished);
+  delete from job_error e where e.job_id = any (unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+  perform _record_moved_jobs(unfinished || finished, new_shard) where new_shard is not null;
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;

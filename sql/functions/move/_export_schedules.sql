@@ -1,0 +1,28 @@
+-- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
+--         next tick.
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'schedule_owner', array(
+      select o::text from schedule_owner o
+      where o.schedule = any (names)
+        or o.state = 'pruned' and o.queues && queues
+          and not exists (select from schedule s where s.name = o.schedule)),
+    'schedule_declaration', array(
+      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+end
+$$;

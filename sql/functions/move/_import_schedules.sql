@@ -1,0 +1,47 @@
+-- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
+--
+-- Locks:  the rows that it writes.
+-- Raises: JQ004 if a schedule with one of the names exists.
+-- Notes:  An export from release 0002 has no owners or declarations.
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  insert into schedule select * from unnest(moved);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;

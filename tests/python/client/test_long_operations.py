@@ -1,0 +1,47 @@
+"""Exports, imports and migrations lift the timeouts of the role, not of the connection."""
+
+import pytest
+from psycopg.conninfo import make_conninfo
+
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from support.fixtures import dbname_of
+
+NAMES = "'statement_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout'"
+LIMITED = f"select name::text from pg_settings where name in ({NAMES}) and setting <> '0'"
+
+
+@pytest.fixture
+def limited(database, conn):
+    """The database, with every timeout set for the role."""
+    for (name,) in conn.execute(f"select name from pg_settings where name in ({NAMES})").fetchall():
+        conn.execute(f"alter role current_user in database {dbname_of(database)} set {name} = '1h'")
+    return database
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"), [("", []), ("-c statement_timeout=2h", ["statement_timeout"])]
+)
+def test_export_and_import(limited, conn, options, expected):
+    conn.execute(f"""
+        create or replace function pgq_sql.export_jobs(
+          queues text[] default null, options jsonb default '{{}}')
+        returns setof text language sql as $$ {LIMITED} $$;
+        create or replace function pgq_sql.import_jobs(lines text[], options jsonb default '{{}}')
+        returns table (item text, count bigint) language sql
+        as $$ select *, 1 from ({LIMITED} union all select 'end') n $$""")
+    with Client(make_conninfo(limited, options=options)) as client:
+        assert list(client.export_jobs()) == expected
+        assert list(client.import_jobs(["{}"])) == [*expected, "end"]
+
+
+def test_migration_keeps_only_the_idle_timeout(limited, monkeypatch):
+    seen = []
+
+    def apply(run, *_):
+        seen.extend(run(LIMITED).fetchall())
+        return _install.Change("base", "base")
+
+    monkeypatch.setattr(_install, "apply", apply)
+    _install.migrate(limited, schema="other")
+    assert seen == [("idle_in_transaction_session_timeout",)]
