@@ -378,8 +378,8 @@ comment on column job.resume_at is
   'The run_at before the job was parked or suspended. In a group, its sort position once run_at '
   'has changed.';
 comment on column job.redrives is
-  'Number of redrives; null means none. A value that is not null also makes claims look for the '
-  'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
+  'Number of redrives; null means none. A job with options in side tables starts with 0 instead, '
+  'see _has_side_rows.';
 comment on column job.dedup_key is 'Dedup key (see table dedup), or null.';
 comment on column job.group_key is 'Group of the job, or null.';
 comment on column job.linked is 'Whether the job appears in link other than as a child.';
@@ -1888,6 +1888,19 @@ $$;
 
 comment on function _job_state is 'Private: returns running, waiting, suspended, scheduled, ready or gone for a job.';
 
+-- _key_cursor_id: returns the mark.lane_id of the rows that store where _sweep_keys continues in a
+-- queue. No lane has this id.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _key_cursor_id(queue_id bigint)
+returns bigint
+language sql
+immutable
+return -queue_id;
+
+comment on function _key_cursor_id is 'Private: returns the mark.lane_id of the rows that store where _sweep_keys continues in a queue. No lane has this id.';
+
 -- _lane_has_side_rows: returns whether the claims of a lane's queue must read side tables.
 --
 -- Locks:  none.
@@ -1949,6 +1962,30 @@ immutable
 return (linked and children is null) is true;
 
 comment on function _needs_evaluation is 'Private: returns whether a job has links that no claim has evaluated yet.';
+
+-- _no_job: returns the job_id of a dedup key or an external id that no job holds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _no_job()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+-- _tombstone: returns link.job_id for a row that only records that on_id has failed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _tombstone()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _tombstone is 'Private: returns link.job_id for a row that only records that on_id has failed.';
 
 -- _turn_holds_slot: returns job.turn for a job that holds a slot of its group.
 --
@@ -6313,7 +6350,7 @@ begin
     for update skip locked
   ) x;
   if kept is not null then
-    update dedup d set job_id = 0 where d.ctid = any (kept);
+    update dedup d set job_id = _no_job() where d.ctid = any (kept);
   end if;
   if unused is not null then
     delete from dedup d where d.ctid = any (unused);
@@ -6351,11 +6388,11 @@ begin
     where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
     if not found then
       insert into job_external_id (queue_id, job_id, number, created_at, external_id)
-      values (queue_id, 0, 1, _now(), external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
       on conflict do nothing;
       exit when found;
     else
-      exit when existing.job_id = 0 or existing.holder is not null;
+      exit when existing.job_id = _no_job() or existing.holder is not null;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
       where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
@@ -6405,20 +6442,21 @@ begin
   loop
     select * into existing from _key_row(queue_id, key);
     if found and (
-      waited or not existing.touched or existing.job_id = 0
+      waited or not existing.touched or existing.job_id = _no_job()
       or windowed and existing.until is not null)
     then
-      if to_replace or existing.job_id = 0 then
+      if to_replace or existing.job_id = _no_job() then
         perform from dedup d where d.ctid = existing.row_id and d.job_id = existing.job_id
         for update;
         continue when not found;
-        exit when existing.job_id = 0;
+        exit when existing.job_id = _no_job();
       end if;
       if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
       then
         return existing.job_id;
       end if;
-      update dedup d set job_id = 0 where d.ctid = existing.row_id and d.job_id = existing.job_id;
+      update dedup d set job_id = _no_job()
+      where d.ctid = existing.row_id and d.job_id = existing.job_id;
     else
       insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
       on conflict do nothing;
@@ -6585,7 +6623,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  watermark_id constant bigint := -queue_id;
+  watermark_id constant bigint := _key_cursor_id(queue_id);
   start timestamptz;
   rest timestamptz;
   due tid[];
@@ -6696,7 +6734,7 @@ begin
     return false;
   end if;
   update dedup d
-  set job_id = 0
+  set job_id = _no_job()
   where d.ctid = (select k.row_id from _key_row(_transfer_key.queue_id, _transfer_key.key) k)
     and d.job_id = holder;
   return found;
@@ -6986,12 +7024,12 @@ begin
   if cardinality(gone) > 0 then
     update link l
     set (outcome, error) = (
-      select t.outcome, t.error from link t where t.job_id = 0 and t.on_id = l.on_id)
+      select t.outcome, t.error from link t where t.job_id = _tombstone() and t.on_id = l.on_id)
     where l.on_id = any (gone)
       and l.on_id > 0
-      and l.job_id <> 0
+      and l.job_id <> _tombstone()
       and l.outcome is null
-      and exists (select from link t where t.job_id = 0 and t.on_id = l.on_id offset 0);
+      and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
   perform _park_dependents(alive);
@@ -7194,7 +7232,7 @@ comment on function _pending_link_flags is 'Private: returns the jobs that this 
 --         means success. An ack therefore never waits for a producer that is replacing a dependent.
 --         Dependents that are parked on some other job are left alone.
 --         If an uncommitted producer may depend on a failed job, the failure is also recorded in a
---         tombstone (job_id = 0), which _flag_linked reads when that producer commits.
+--         tombstone, which _flag_linked reads when that producer commits.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -7245,7 +7283,7 @@ begin
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
-    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
     from unnest(ids) with ordinality u (id, idx)
     on conflict do nothing;
   end if;
@@ -7378,7 +7416,7 @@ declare
   parent bigint;
   children bigint[];
 begin
-  delete from link l where l.on_id = any (ids) and l.job_id = 0;
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
   update link l
   set outcome = null, error = null
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
@@ -16719,7 +16757,7 @@ begin
         (
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
-          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> 0
+          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
           order by l.job_id
           limit n
         )
@@ -16727,7 +16765,7 @@ begin
         (
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
-          where l.job_id = nodes[i] and l.job_id <> 0
+          where l.job_id = nodes[i] and l.job_id <> _tombstone()
           order by -l.on_id
           limit n
         )

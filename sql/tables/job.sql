@@ -96,8 +96,8 @@ comment on column job.resume_at is
   'The run_at before the job was parked or suspended. In a group, its sort position once run_at '
   'has changed.';
 comment on column job.redrives is
-  'Number of redrives; null means none. A value that is not null also makes claims look for the '
-  'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
+  'Number of redrives; null means none. A job with options in side tables starts with 0 instead, '
+  'see _has_side_rows.';
 comment on column job.dedup_key is 'Dedup key (see table dedup), or null.';
 comment on column job.group_key is 'Group of the job, or null.';
 comment on column job.linked is 'Whether the job appears in link other than as a child.';

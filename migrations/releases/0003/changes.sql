@@ -388,6 +388,51 @@ $$;
 
 comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
 
+create or replace function _flag_linked(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alive constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for no key update);
+  waiting constant bigint[] := array(
+    select u.id
+    from unnest(alive) u (id)
+    where exists (select from link l where l.job_id = u.id offset 0)
+    order by u.id);
+  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
+begin
+  update job j
+  set linked = true,
+    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+      then coalesce(j.turn, _turn_queued()) else j.turn end,
+    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+      else coalesce(j.children, 0) end
+  where j.id = any (alive)
+    and (j.linked and _written_by_this_xact(j.xmin)
+      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+        or j.turn is not null and j.children is null)) is not true;
+  if cardinality(gone) > 0 then
+    update link l
+    set (outcome, error) = (
+      select t.outcome, t.error from link t where t.job_id = _tombstone() and t.on_id = l.on_id)
+    where l.on_id = any (gone)
+      and l.on_id > 0
+      and l.job_id <> _tombstone()
+      and l.outcome is null
+      and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
+    perform _unpark_dependents(gone);
+  end if;
+  perform _park_dependents(alive);
+end
+$$;
+
 create or replace function _flag_queue_side_rows(queue_id bigint)
 returns void
 language plpgsql
@@ -621,6 +666,14 @@ return sha256(convert_to(value::text, getdatabaseencoding()));
 
 comment on function _json_digest is 'Private: returns a hash of a JSON value.';
 
+create or replace function _key_cursor_id(queue_id bigint)
+returns bigint
+language sql
+immutable
+return -queue_id;
+
+comment on function _key_cursor_id is 'Private: returns the mark.lane_id of the rows that store where _sweep_keys continues in a queue. No lane has this id.';
+
 create or replace function _lane_has_side_rows(l lane)
 returns boolean
 language sql
@@ -794,6 +847,14 @@ return last_error is not distinct from _expiry_error();
 
 comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
 
+create or replace function _no_job()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -912,6 +973,63 @@ begin
 end
 $$;
 
+create or replace function _record_link_outcome(
+  ids bigint[],
+  outcome text,
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  affected bigint;
+begin
+  with recorded as (
+    update link l
+    set outcome = _record_link_outcome.outcome,
+      result = results[width_bucket(l.on_id, ids)],
+      error = left(errors[width_bucket(l.on_id, ids)], 8192)
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      and (l.child or _record_link_outcome.outcome <> 'acked')
+    returning l.job_id
+  ), dependents as (
+    select n.job_id from recorded n
+    union
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
+  )
+  select count(*) into affected
+  from dependents w
+  cross join lateral (
+    select from job j
+    where j.id = w.job_id
+      and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
+        or j.run_at < 'infinity' and j.lease_until is null)
+    offset 0
+  ) j;
+  if affected > 0 then
+    perform _unpark_dependents(ids);
+  end if;
+  if _record_link_outcome.outcome <> 'acked'
+    and not (current_setting('transaction_isolation') = 'read committed'
+      and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
+  then
+    insert into link (job_id, on_id, child, outcome, error)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
+    on conflict do nothing;
+  end if;
+end
+$$;
+
 create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
 returns void
 language plpgsql
@@ -1005,6 +1123,177 @@ as $$
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
+
+create or replace function _release_keys(items loose_end[], undone boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  kept tid[];
+  unused tid[];
+begin
+  if undone then
+    update replacement r
+    set settings = null
+    where r.ctid = any (array(
+      select l.row_id
+      from unnest(items) e
+      cross join lateral _last_replacement(e.queue_id, e.dedup_key) l
+      where l.job_id = e.job_id));
+  end if;
+  select array_agg(x.ctid) filter (where x.keep), array_agg(x.ctid) filter (where not x.keep)
+  into kept, unused
+  from unnest(items) e
+  cross join lateral _key_row(e.queue_id, e.dedup_key) r
+  cross join lateral (
+    select k.ctid, (k.until is null and k.sweep_at > clock) is true as keep
+    from dedup k
+    where k.ctid = r.row_id
+      and k.job_id = e.job_id
+      and (undone or k.until is null or k.until <= clock)
+    for update skip locked
+  ) x;
+  if kept is not null then
+    update dedup d set job_id = _no_job() where d.ctid = any (kept);
+  end if;
+  if unused is not null then
+    delete from dedup d where d.ctid = any (unused);
+  end if;
+end
+$$;
+
+create or replace function _reserve_external_id(queue_id bigint, external_id text)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  existing record;
+begin
+  loop
+    select x.job_id,
+      case when x.job_id > 0 then _external_id_holder(queue_id, external_id) end as holder
+    into existing
+    from job_external_id x
+    where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+    if not found then
+      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
+      on conflict do nothing;
+      exit when found;
+    else
+      exit when existing.job_id = _no_job() or existing.holder is not null;
+      -- `is not distinct from` keeps the planner from using the index on job_id.
+      perform from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+        and x.job_id is not distinct from existing.job_id
+      for update;
+      continue when not found;
+      delete from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
+    end if;
+  end loop;
+  return existing.holder;
+end
+$$;
+
+create or replace function _reserve_key(
+  queue_id bigint,
+  key text,
+  to_replace boolean,
+  windowed boolean
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waited boolean := false;
+  existing record;
+begin
+  loop
+    select * into existing from _key_row(queue_id, key);
+    if found and (
+      waited or not existing.touched or existing.job_id = _no_job()
+      or windowed and existing.until is not null)
+    then
+      if to_replace or existing.job_id = _no_job() then
+        perform from dedup d where d.ctid = existing.row_id and d.job_id = existing.job_id
+        for update;
+        continue when not found;
+        exit when existing.job_id = _no_job();
+      end if;
+      if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
+      then
+        return existing.job_id;
+      end if;
+      update dedup d set job_id = _no_job()
+      where d.ctid = existing.row_id and d.job_id = existing.job_id;
+    else
+      insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
+      on conflict do nothing;
+      waited := true;
+    end if;
+    exit when found;
+  end loop;
+  return null;
+end
+$$;
+
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  update link l
+  set outcome = null, error = null
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
+end
+$$;
 
 create or replace function _rollout_period()
 returns interval
@@ -1328,6 +1617,62 @@ begin
 end
 $$;
 
+create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  watermark_id constant bigint := _key_cursor_id(queue_id);
+  start timestamptz;
+  rest timestamptz;
+  due tid[];
+begin
+  select k.head into start from _watermark(watermark_id) k;
+  if whole or start is null or start > clock then
+    start := '-infinity';
+  end if;
+  due := array(
+    select x.ctid from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  );
+  if cardinality(due) > 0 then
+    update dedup d
+    set sweep_at = null
+    where d.ctid = any (due)
+      and d.until is null
+      and exists (select from job j where j.id = d.job_id offset 0);
+    delete from dedup d where d.ctid = any (due);
+    select x.sweep_at into rest
+    from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit 1;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    delete from mark k
+    where k.ctid = any (array(
+      select m.ctid
+      from mark m
+      where m.lane_id = watermark_id and m.made_at < clock - interval '10 seconds'
+      order by m.seq
+      limit 1000
+      for update skip locked
+    ));
+  end if;
+  return cardinality(due)::bigint;
+end
+$$;
+
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -1523,6 +1868,41 @@ begin
   update access_grant a
   set role_oid = to_regrole(a.role), table_oid = a.tableoid
   where a.table_oid is distinct from a.tableoid;
+end
+$$;
+
+create or replace function _tombstone()
+returns integer
+language sql
+immutable
+return 0;
+
+comment on function _tombstone is 'Private: returns link.job_id for a row that only records that on_id has failed.';
+
+create or replace function _transfer_key(queue_id bigint, key text, holder bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (
+    select from _key_row(queue_id, key) k where k.job_id = holder and k.until > _now())
+  then
+    return null;
+  end if;
+  if not exists (select from job j where j.id = holder) then
+    return false;
+  end if;
+  update dedup d
+  set job_id = _no_job()
+  where d.ctid = (select k.row_id from _key_row(_transfer_key.queue_id, _transfer_key.key) k)
+    and d.job_id = holder;
+  return found;
 end
 $$;
 
@@ -2022,6 +2402,62 @@ begin
 end
 $$;
 
+create or replace function job_links(job_id bigint, n integer default 100)
+returns setof job_link
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  nodes bigint[] := array[job_id];
+  edges job_link[] := '{}'::job_link[];
+  edge job_link;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  elsif (n between 1 and 1000) is not true then
+    raise exception 'n must be between 1 and 1000'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  for i in 1..n loop
+    exit when i > cardinality(nodes) or cardinality(edges) = n;
+    for edge in
+      select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
+      from (
+        (
+          select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
+          from link l
+          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+          order by l.job_id
+          limit n
+        )
+        union all
+        (
+          select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
+          from link l
+          where l.job_id = nodes[i] and l.job_id <> _tombstone()
+          order by -l.on_id
+          limit n
+        )
+      ) e
+      where not array[e.job_id, e.on_id] && nodes[:i - 1]
+      order by e.rank, e.job_id
+      limit n - cardinality(edges)
+    loop
+      edges := edges || edge;
+      nodes := nodes
+        || array(select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (nodes));
+    end loop;
+  end loop;
+  return query select * from unnest(edges);
+end
+$$;
+
 create or replace function job_moved_to(job_id bigint)
 returns integer
 language plpgsql
@@ -2313,8 +2749,8 @@ comment on table schedule_declaration is 'Lists of schedules. Written by declare
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
 comment on column job.redrives is
-  'Number of redrives; null means none. A value that is not null also makes claims look for the '
-  'job''s own max_run_time in run_limit, so a job that has one starts with 0.';
+  'Number of redrives; null means none. A job with options in side tables starts with 0 instead, '
+  'see _has_side_rows.';
 
 comment on column moved_jobs.first_id is 'Lowest id in job_ids.';
 

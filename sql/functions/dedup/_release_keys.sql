@@ -43,7 +43,7 @@ begin
     for update skip locked
   ) x;
   if kept is not null then
-    update dedup d set job_id = 0 where d.ctid = any (kept);
+    update dedup d set job_id = _no_job() where d.ctid = any (kept);
   end if;
   if unused is not null then
     delete from dedup d where d.ctid = any (unused);

@@ -26,11 +26,11 @@ begin
     where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
     if not found then
       insert into job_external_id (queue_id, job_id, number, created_at, external_id)
-      values (queue_id, 0, 1, _now(), external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
       on conflict do nothing;
       exit when found;
     else
-      exit when existing.job_id = 0 or existing.holder is not null;
+      exit when existing.job_id = _no_job() or existing.holder is not null;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
       where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1

@@ -31,20 +31,21 @@ begin
   loop
     select * into existing from _key_row(queue_id, key);
     if found and (
-      waited or not existing.touched or existing.job_id = 0
+      waited or not existing.touched or existing.job_id = _no_job()
       or windowed and existing.until is not null)
     then
-      if to_replace or existing.job_id = 0 then
+      if to_replace or existing.job_id = _no_job() then
         perform from dedup d where d.ctid = existing.row_id and d.job_id = existing.job_id
         for update;
         continue when not found;
-        exit when existing.job_id = 0;
+        exit when existing.job_id = _no_job();
       end if;
       if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
       then
         return existing.job_id;
       end if;
-      update dedup d set job_id = 0 where d.ctid = existing.row_id and d.job_id = existing.job_id;
+      update dedup d set job_id = _no_job()
+      where d.ctid = existing.row_id and d.job_id = existing.job_id;
     else
       insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
       on conflict do nothing;

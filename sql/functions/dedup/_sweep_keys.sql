@@ -20,7 +20,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  watermark_id constant bigint := -queue_id;
+  watermark_id constant bigint := _key_cursor_id(queue_id);
   start timestamptz;
   rest timestamptz;
   due tid[];

@@ -25,7 +25,7 @@ begin
     return false;
   end if;
   update dedup d
-  set job_id = 0
+  set job_id = _no_job()
   where d.ctid = (select k.row_id from _key_row(_transfer_key.queue_id, _transfer_key.key) k)
     and d.job_id = holder;
   return found;

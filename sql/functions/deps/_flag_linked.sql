@@ -38,12 +38,12 @@ begin
   if cardinality(gone) > 0 then
     update link l
     set (outcome, error) = (
-      select t.outcome, t.error from link t where t.job_id = 0 and t.on_id = l.on_id)
+      select t.outcome, t.error from link t where t.job_id = _tombstone() and t.on_id = l.on_id)
     where l.on_id = any (gone)
       and l.on_id > 0
-      and l.job_id <> 0
+      and l.job_id <> _tombstone()
       and l.outcome is null
-      and exists (select from link t where t.job_id = 0 and t.on_id = l.on_id offset 0);
+      and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
   perform _park_dependents(alive);

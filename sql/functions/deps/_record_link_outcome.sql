@@ -7,7 +7,7 @@
 --         means success. An ack therefore never waits for a producer that is replacing a dependent.
 --         Dependents that are parked on some other job are left alone.
 --         If an uncommitted producer may depend on a failed job, the failure is also recorded in a
---         tombstone (job_id = 0), which _flag_linked reads when that producer commits.
+--         tombstone, which _flag_linked reads when that producer commits.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -58,7 +58,7 @@ begin
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
-    select 0, u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
     from unnest(ids) with ordinality u (id, idx)
     on conflict do nothing;
   end if;

@@ -18,7 +18,7 @@ declare
   parent bigint;
   children bigint[];
 begin
-  delete from link l where l.on_id = any (ids) and l.job_id = 0;
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
   update link l
   set outcome = null, error = null
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;

@@ -33,7 +33,7 @@ begin
         (
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
-          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> 0
+          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
           order by l.job_id
           limit n
         )
@@ -41,7 +41,7 @@ begin
         (
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
-          where l.job_id = nodes[i] and l.job_id <> 0
+          where l.job_id = nodes[i] and l.job_id <> _tombstone()
           order by -l.on_id
           limit n
         )
