@@ -1840,6 +1840,19 @@ return j.redrives is not null;
 
 comment on function _has_side_rows is 'Private: returns whether a job may have options in side tables.';
 
+-- _has_started: returns whether a job has been claimed since it joined its queue and group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The low 20 bits of a token count those claims; see _unstarted_token.
+create or replace function _has_started(token bigint)
+returns boolean
+language sql
+immutable
+return token & 1048575 <> 0;
+
+comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
+
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
 -- Locks:  none.
@@ -2034,6 +2047,21 @@ immutable
 return 2;
 
 comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
+
+-- _unstarted_token: returns the lowest token, from the given one, of a job that has not started.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A token cannot return to 0, because a worker may still hold an earlier one. It never
+--         passes into the next epoch: after 4,095 such steps, the job counts as started.
+create or replace function _unstarted_token(token bigint)
+returns bigint
+language sql
+immutable
+return case when (token + 1048575) >> 32 = token >> 32
+  then (token + 1048575) & ~1048575 else token end;
+
+comment on function _unstarted_token is 'Private: returns the lowest token, from the given one, of a job that has not started.';
 
 -- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
@@ -4366,8 +4394,8 @@ comment on function _history_row is 'Private: returns the row of done_job that r
 --
 -- Locks:  none; the dead letter is new.
 -- Raises: nothing.
--- Notes:  get_result finds the dead letter through that entry. A job that expired or lost its
---         parent may never have failed. Trims the history as _record_errors does.
+-- Notes:  get_result and _successor find the dead letter through that entry. A job that expired or
+--         lost its parent may never have failed. Trims the history as _record_errors does.
 create or replace function _link_dead_letter(old_id bigint, letter_id bigint, reason text)
 returns void
 language plpgsql
@@ -4443,6 +4471,35 @@ end
 $$;
 
 comment on function _record_errors is 'Private: adds the current attempt of each job to its error history.';
+
+-- _successor: returns the latest dead letter or replay that succeeds a job, or null. That job may
+-- have ended since.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each successor has a copy of the job's first error; see _link_dead_letter.
+create or replace function _successor(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select max(x.job_id)
+    from (
+      select e.job_id from job_error e
+      where e.failed_job_id = _successor.job_id and e.failed_job_id <> e.job_id
+      offset 0
+    ) x);
+end
+$$;
+
+comment on function _successor is 'Private: returns the latest dead letter or replay that succeeds a job, or null. That job may have ended since.';
 
 -- _sweep_errors: checks up to n error histories, deletes those whose job is no longer stored, and
 -- returns whether more may be due.
@@ -4927,6 +4984,177 @@ end
 $$;
 
 comment on function _utc_offset_change is 'Private: returns the time at which a time zone changes its UTC offset. There must be a change in (since, until].';
+
+-- _job_of_dead: converts a row of dead_job to a row of job, by column name.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The JSON columns are not converted, because they may be too large to nest.
+create or replace function _job_of_dead(dead dead_job)
+returns job
+language plpgsql
+stable
+set search_path from current
+set extra_float_digits = 1
+as $$
+declare
+  converted job;
+begin
+  converted.lane_id := _lane_id(dead.queue_id, dead.priority);
+  converted.last_error := dead.error;
+  converted.headers := dead.headers;
+  converted.progress := dead.progress;
+  converted.payload := dead.payload;
+  dead.headers := null;
+  dead.progress := null;
+  dead.payload := null;
+  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(dead)));
+end
+$$;
+
+comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job, by column name.';
+
+-- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The JSON columns are not converted, because they may be too large to nest.
+create or replace function _job_of_done(ended done_job)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  converted job := jsonb_populate_record(null::job, ended.restore_data);
+begin
+  converted.lane_id := _lane_id(ended.queue_id, ended.priority);
+  converted.headers := ended.headers;
+  converted.progress := ended.progress;
+  converted.payload := ended.payload;
+  ended.headers := null;
+  ended.progress := null;
+  ended.payload := null;
+  ended.result := null;
+  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(ended)));
+end
+$$;
+
+comment on function _job_of_done is 'Private: converts a row of done_job, with its restore_data, to a row of job, by column name.';
+
+-- _reenter_job: returns a stored job in the state in which it enters its queue again, and resets
+-- its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.
+--
+-- Locks:  as _reset_side_rows.
+-- Raises: nothing.
+-- Notes:  This function decides what each entry resets. A column that it does not name is kept.
+--         `earliest` is the lowest run_at that the lane's watermarks allow.
+--
+--                      redrive        restore        import            replace
+--         attempts     restart        restart        kept              restart
+--         started      kept           no             kept              kept
+--         due          now            kept           kept              by the new call
+--         group order  kept           last           kept              by the new call
+--         expiry       restarts       restarts       kept              by the new call
+--         dedup key    dropped        kept           kept              kept
+--
+--         A move is an import. A replacement takes most columns from the new call, so only its side
+--         rows are reset here.
+--         A redriven or restored job never gets a lower token, so a worker with an old lease is
+--         fenced out. An imported job has a new id, so its token only shows whether it has started.
+--         An import releases a lease and refunds its attempt, unless the export marks the lease as
+--         expired. A sweep then recovers that lease like any other.
+create or replace function _reenter_job(stored job, entry text, earliest timestamptz)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  grouped constant boolean := stored.group_key is not null;
+begin
+  case entry
+    when 'redrive' then
+      stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+      stored.run_at := earliest;
+      stored.turn := case when grouped then _turn_unparked()::smallint end;
+      stored.awaited := grouped;
+      stored.dedup_key := null;
+      stored.redrives := coalesce(stored.redrives, 0) + 1;
+    when 'restore' then
+      stored.run_at := greatest(stored.run_at, earliest);
+      stored.turn := case when grouped then _turn_queued()::smallint end;
+      stored.token := _unstarted_token(stored.token);
+    when 'import' then
+      stored.token := _has_started(stored.token)::integer::bigint;
+      if stored.turn is not null and stored.lease_until is not null then
+        stored.turn := _turn_holds_slot()::smallint;
+      end if;
+      if stored.lease_until <= stored.enqueued_at then
+        stored.lease_until := _now();
+      else
+        stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
+        stored.lease_until := null;
+        stored.worker := null;
+      end if;
+      if stored.turn is not null and stored.run_at < earliest then
+        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
+          else stored.turn end;
+        stored.awaited := true;
+      end if;
+      stored.run_at := greatest(stored.run_at, earliest);
+      return stored;
+    when 'replace' then
+      perform _reset_side_rows(stored, options => true);
+      return stored;
+  end case;
+
+  perform _reset_side_rows(stored, options => false);
+  stored.attempt := 0;
+  stored.worker := null;
+  stored.progress := null;
+  stored.tree_id := null;
+  stored.expires_at := stored.run_at + coalesce(
+    stored.expires_in, (select q.expires_in from queue q where q.version = stored.settings));
+  return stored;
+end
+$$;
+
+comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again, and resets its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.';
+
+-- _reset_side_rows: deletes the side rows that describe a job's earlier attempts. With `options`,
+-- it also deletes those that hold the job's options.
+--
+-- Locks:  those rows. A locked row of suspect is skipped, because its holder is deleting it.
+-- Raises: nothing.
+-- Notes:  The error history and the external ids are kept.
+create or replace function _reset_side_rows(stored job, options boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if stored.token > 0 then
+    delete from suspect s
+    where s.job_id = (
+      select x.job_id from suspect x where x.job_id = stored.id for update skip locked);
+  end if;
+  if options and _has_side_rows(stored) then
+    delete from run_limit r where r.job_id = stored.id and r.token = 0;
+  end if;
+end
+$$;
+
+comment on function _reset_side_rows is 'Private: deletes the side rows that describe a job''s earlier attempts. With `options`, it also deletes those that hold the job''s options.';
 
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
@@ -6081,7 +6309,7 @@ comment on function _debounce_run_at is 'Private: returns the end of the quiet p
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim.
+-- Locks:  the job's row; waits for a concurrent claim. As _reenter_job.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -6106,8 +6334,8 @@ begin
     insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  if _has_side_rows(deleted) then
-    delete from run_limit r where r.job_id = deleted.id and r.token = 0;
+  if deleted.token > 0 or _has_side_rows(deleted) then
+    return _reenter_job(deleted, 'replace', null);
   end if;
   return deleted;
 end
@@ -6120,6 +6348,8 @@ comment on function _delete_for_replace is 'Private: deletes and returns a job t
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The function is stable, so it cannot miss a job that moves between tables.
+--         An id can be assigned through a dedup key to a job that has gone to a dead-letter queue,
+--         or goes there before the producer commits. No row then names the job's successor.
 create or replace function _external_id_holder(queue_id bigint, external_id text)
 returns bigint
 language plpgsql
@@ -6132,19 +6362,18 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  holder constant bigint := (
+  holder bigint := (
     select x.job_id from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id
     order by x.number desc limit 1);
 begin
-  if exists (select from job j where j.id = holder) then
-    return holder;
-  end if;
-  return (
-    select d.id from dead_job d where d.id = holder
-    union all
-    select d.id from done_job d where d.id = holder and d.keep_until > _now()
-    limit 1);
+  while holder is not null loop
+    exit when exists (select from job j where j.id = holder);
+    exit when exists (select from dead_job d where d.id = holder)
+      or exists (select from done_job d where d.id = holder and d.keep_until > _now());
+    holder := nullif(greatest(_successor(holder), holder), holder);
+  end loop;
+  return holder;
 end
 $$;
 
@@ -6193,7 +6422,9 @@ as $$
 #variable_conflict use_variable
 begin
   return array(
-    select x.job_id from job_external_id x where x.external_id = external_id collate "C");
+    select distinct u.id
+    from job_external_id x, unnest(array[x.job_id, _successor(x.job_id)]) u (id)
+    where x.external_id = external_id collate "C" and u.id is not null);
 end
 $$;
 
@@ -6743,7 +6974,7 @@ $$;
 
 comment on function _transfer_key is 'Private: takes a dedup key from a running job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
 
--- _was_claimed: returns whether a job has ever been claimed.
+-- _was_claimed: returns whether a job is running or has started.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -6756,11 +6987,13 @@ set enable_seqscan = off
 set jit = off
 as $$
 begin
-  return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
+  return exists (
+    select from job j
+    where j.id = _was_claimed.job_id and (_has_started(j.token) or j.lease_until is not null));
 end
 $$;
 
-comment on function _was_claimed is 'Private: returns whether a job has ever been claimed.';
+comment on function _was_claimed is 'Private: returns whether a job is running or has started.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -7695,6 +7928,83 @@ $$;
 
 comment on function _dead_letter_jobs is 'Private: moves jobs to dead_job or to a dead-letter queue and returns their number.';
 
+-- _delete_queue_rows: deletes the rows that belong to a dropped queue itself, and not to its jobs.
+-- It deletes up to n rows of each table, or all if n is null.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  drop_queue deletes subscriptions and dedup keys itself, before it locks jobs.
+create or replace function _delete_queue_rows(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  first_lane constant bigint := _first_lane(queue_id);
+  last_lane constant bigint := _last_lane(queue_id);
+begin
+  delete from lane d where d.ctid = any (array(
+    select x.ctid from lane x
+    where x.id between first_lane and last_lane limit n for update skip locked));
+  delete from group_cursor d where d.ctid = any (array(
+    select x.ctid from group_cursor x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from mark d where d.ctid = any (array(
+    select x.ctid from mark x where x.lane_id = -queue_id limit n for update skip locked));
+  delete from queue_option d where d.ctid = any (array(
+    select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from throttle d where d.ctid = any (array(
+    select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
+  delete from passed_over d where d.ctid = any (array(
+    select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
+end
+$$;
+
+comment on function _delete_queue_rows is 'Private: deletes the rows that belong to a dropped queue itself, and not to its jobs. It deletes up to n rows of each table, or all if n is null.';
+
+-- _delete_side_rows: deletes the side rows of jobs that are no longer stored in any table.
+--
+-- Locks:  those rows (SKIP LOCKED), and of an error history only the first row.
+-- Raises: nothing.
+-- Notes:  _sweep_side_rows later deletes the rows that this skips. It also deletes external ids,
+--         which precede jobs in the lock order and are free once their job is gone.
+create or replace function _delete_side_rows(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _delete_links(ids);
+  delete from job_error e
+  where e.job_id = any (array(
+    select x.job_id from job_error x
+    where x.job_id = any (ids) and x.number = 1
+    for update skip locked));
+  delete from run_limit r
+  where r.ctid = any (array(
+    select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from suspect s
+  where s.ctid = any (array(
+    select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
+end
+$$;
+
+comment on function _delete_side_rows is 'Private: deletes the side rows of jobs that are no longer stored in any table.';
+
 -- _finish_jobs: cleans up after acked or cancelled jobs and writes their history.
 --
 -- Locks:  as _requeue_parents and _clean_up_jobs.
@@ -7767,6 +8077,26 @@ $$;
 
 comment on function _finish_jobs is 'Private: cleans up after acked or cancelled jobs and writes their history.';
 
+-- _forward_side_rows: passes the side rows of a deleted job to the new job that succeeds it, which
+-- is its dead letter or the replay of a dead letter.
+--
+-- Locks:  none. The rows are copied, because moving them could wait for a sweep.
+-- Raises: nothing.
+-- Notes:  Options are not copied; they are part of a dead letter's payload.
+create or replace function _forward_side_rows(old_id bigint, new_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _copy_errors(old_id, new_id);
+  perform _forward_external_ids(old_id, new_id);
+end
+$$;
+
+comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or the replay of a dead letter.';
+
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
@@ -7798,7 +8128,7 @@ declare
   subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
   last_errors text[];
-  kept boolean[];
+  sought boolean[];
   forwarded bigint[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -7867,7 +8197,7 @@ begin
   select
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
-    array_agg(r.keep_done is not null order by r.id),
+    array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -7875,12 +8205,12 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, kept, forwarded, items, letter_ids, old_ids
+  into gone, last_errors, sought, forwarded, items, letter_ids, old_ids
   from removed r;
   for i in 1..cardinality(letter_ids) loop
-    perform _copy_errors(old_ids[i], letter_ids[i]);
-    perform _forward_external_ids(old_ids[i], letter_ids[i]);
-    if kept[width_bucket(old_ids[i], gone)] then
+    perform _forward_side_rows(old_ids[i], letter_ids[i]);
+    -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
+    if sought[width_bucket(old_ids[i], gone)] then
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
     end if;
   end loop;
@@ -12555,7 +12885,7 @@ comment on function blocked_groups is
 
 -- discard_dead: deletes dead jobs and unblocks their groups.
 --
--- Locks:  as _lock_dead_jobs and _unpark_group_jobs.
+-- Locks:  as _lock_dead_jobs, _unpark_group_jobs and _delete_side_rows.
 -- Raises: as _lock_dead_jobs.
 create or replace function discard_dead(
   dead_ids bigint[] default null,
@@ -12585,7 +12915,7 @@ begin
   from removed r
   where r.blocks;
   perform _unpark_group_jobs(items);
-  perform _delete_links(ids);
+  perform _delete_side_rows(ids);
   return cardinality(ids)::bigint;
 end
 $$;
@@ -12596,14 +12926,11 @@ comment on function discard_dead is
 
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_jobs, _register_producer and _restore_links.
+-- Locks:  as _lock_dead_jobs, _register_producer, _reenter_job and _restore_links.
 -- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
 --         if a job's parent has ended.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
---         A job keeps its token, so a worker with the old lease remains fenced out, and its
---         position in its group. It loses its dedup key, which another job may now hold. Expiry
---         restarts from now.
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -12660,30 +12987,14 @@ begin
       perform _add_lane(lane, ordered, linked);
     end loop;
     with removed as (
-      delete from dead_job d where d.id = any (ids) returning d.*
+      delete from dead_job d where d.id = any (ids)
+      returning d as dead, d.queue_id, d.group_key, d.blocks
     ), unblocked as (
       insert into passed_over (queue_id, group_key)
       select distinct r.queue_id, r.group_key from removed r where r.blocks
     )
-    insert into job (
-      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, awaited, token, attempt,
-      last_error, expires_at, expires_in, keep_done, redrives, group_key, linked, parent_id,
-      on_dead, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
-      retry_max_delay, retry_jitter, headers, payload
-    )
-    overriding system value
-    select r.id, _lane_id(r.queue_id, r.priority), stamp,
-      case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null,
-      r.token, 0, r.error,
-      stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
-      coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
-      r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter, r.headers, r.payload
-    from removed r
-    cross join lateral (
-      select v.expires_in from queue v where v.version = r.settings offset 0
-    ) q;
+    insert into job overriding system value
+    select j.* from removed r, _reenter_job(_job_of_dead(r.dead), 'redrive', stamp) j;
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
       perform _restore_links(ids);
@@ -12735,7 +13046,7 @@ declare
   group_key text;
   payload jsonb;
   headers jsonb;
-  linked boolean;
+  ended record;
 begin
   perform _check_caller('redrive_queue');
   if dry_run is null then
@@ -12782,16 +13093,19 @@ begin
       origin := _apply_job_options(origin, letter.payload -> 'options');
     end if;
     if not dry_run then
-      delete from job j where j.id = letter.id returning j.linked into linked;
-      if linked or _pending_link_flags() is not null then
-        perform _clean_up_jobs('acked', null, array[letter.id], array[letter.id]);
+      delete from job j
+      where j.id = letter.id
+      returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+        _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+      into ended;
+      if ended.linked or (ended.item).job_id > 0 then
+        perform _clean_up_jobs('acked', array[ended.item], array[letter.id], array[letter.id]);
       end if;
       group_key := coalesce(
         letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
       job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _copy_errors(letter.id, job_id);
-      perform _forward_external_ids(letter.id, job_id);
+      perform _forward_side_rows(letter.id, job_id);
     end if;
     return next;
   end loop;
@@ -12986,11 +13300,10 @@ comment on function _check_queue_options is 'Private: validates `options` of cre
 
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
--- Locks:  as _register_producer and _restore_links.
+-- Locks:  as _register_producer, _reenter_job and _restore_links.
 -- Raises: as _restore_links.
--- Notes:  The job keeps its token, so a worker with the old lease remains fenced out. It joins the
---         end of its lane and group. Cancelling deleted the links to its prerequisites, so a job
---         that had any is suspended instead of running before them.
+-- Notes:  Cancelling deleted the links to the job's prerequisites, so a job that had any is
+--         suspended instead of running before them.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -13002,29 +13315,19 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  own constant job := jsonb_populate_record(null::job, ended.restore_data);
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
-  lane constant bigint := _lane_id(ended.queue_id, ended.priority);
-  due constant timestamptz := greatest(_register_producer(lane), ended.run_at);
+  restored job := _job_of_done(ended);
 begin
-  perform _add_lane(lane, ordered => ended.group_key is not null);
-  insert into job (
-    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, last_error, expires_at,
-    expires_in, keep_done, redrives, dedup_key, group_key, parent_id, on_dead, max_attempts,
-    visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
-    headers, payload
-  )
-  overriding system value
-  select ended.id, lane, case when suspended then 'infinity' else due end,
-    case when suspended then due end, ended.enqueued_at, ended.settings,
-    case when ended.group_key is not null then _turn_queued() end, ended.token, ended.last_error,
-    due + coalesce(own.expires_in, q.expires_in), own.expires_in,
-    coalesce(own.keep_done, q.keep_done), ended.redrives, ended.dedup_key, ended.group_key,
-    ended.parent_id, own.on_dead, ended.max_attempts, own.visibility_timeout, own.retry_backoff,
-    own.retry_factor, own.retry_delay, own.retry_max_delay, own.retry_jitter, ended.headers,
-    ended.payload
-  from queue q
-  where q.version = ended.settings;
+  restored := _reenter_job(restored, 'restore', _register_producer(restored.lane_id));
+  perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
+  -- Release 0001 stored no restore_data.
+  restored.keep_done := coalesce(
+    restored.keep_done, (select q.keep_done from queue q where q.version = restored.settings));
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
   if ended.parent_id is not null
     or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
   then
@@ -13661,7 +13964,7 @@ comment on function dead_letter_job is
 
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row, then the rows of job_error.
+-- Locks:  the history row; as _delete_side_rows.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -13679,7 +13982,7 @@ begin
   if not _delete_done_job(job_id) then
     return _live_dead_or_gone(job_id);
   end if;
-  delete from job_error e where e.job_id = discard_done.job_id;
+  perform _delete_side_rows(array[job_id]);
   return 'discarded';
 end
 $$;
@@ -13693,8 +13996,7 @@ comment on function discard_done is
 -- drop_queue: drops a queue, and with force its live jobs.
 --
 -- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; then its rows of lane, queue_option, group_cursor, queue_minute, mark,
---         throttle and passed_over.
+--         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
 -- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
 --         for nulls; 25001 above READ COMMITTED.
 -- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
@@ -13744,20 +14046,13 @@ begin
   if force then
     dropped := _remove_jobs(target.id, running => true);
   end if;
-  delete from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
-  delete from queue_option o where o.queue_id = target.id;
-  delete from group_cursor c
-  where c.lane_id between _first_lane(target.id) and _last_lane(target.id);
+  perform _delete_queue_rows(target.id, null);
   -- A locked row expires with its minute.
   delete from queue_minute m
   where m.ctid = any (array(
     select o.ctid from queue_minute o
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
-  delete from throttle t where t.queue_id = target.id;
-  delete from passed_over p where p.queue_id = target.id;
-  delete from mark m where m.lane_id between _first_lane(target.id) and _last_lane(target.id);
-  delete from mark m where m.lane_id = -target.id;
   return dropped;
 end
 $$;
@@ -14917,7 +15212,14 @@ begin
   end if;
   return array(
     select e.external_id
-    from (select x.* from job_external_id x where x.job_id = job_id offset 0) e
+    from (
+      select distinct x.queue_id, x.external_id
+      from job_external_id x
+      -- An id can name the job through one that it succeeds; see _external_id_holder.
+      where x.job_id = any (job_id || array(
+        select f.failed_job_id from job_error f where f.job_id = job_id))
+      offset 0
+    ) e
     where _external_id_holder(e.queue_id, e.external_id) = job_id
     order by 1);
 end
@@ -16459,7 +16761,7 @@ begin
   ahead := array(
     select m.id
     from (
-      select j.id, j.lease_until is not null as leased, j.token > 0 as begun,
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
         coalesce(j.resume_at, j.run_at) as due
       from job j
       where _queue_of(j.lane_id) = target.id
@@ -16470,7 +16772,8 @@ begin
           or not _needs_evaluation(j.linked, j.children)
           or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
       union all
-      select first.id, false, first.token > 0 and state.turn <> _turn_parked_group(), first.due
+      select first.id, false,
+        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
       from (
         values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
           (_turn_parked_group(), '-infinity')
@@ -17201,7 +17504,7 @@ comment on function _storage_findings is 'Private: returns the findings of docto
 -- Raises: as _check_import, _import_queues, _import_external_ids and _import_keys.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
---         A token only has to show whether the job was claimed; its epoch belongs to the source.
+--         A token only has to show whether the job has started; its epoch belongs to the source.
 --         JSON columns are read with ->, because jsonb_populate_record loses a JSON null.
 create or replace function _apply_import()
 returns table (item text, count bigint)
@@ -17212,8 +17515,10 @@ as $$
 declare
   existing bigint[];
   released bigint;
+  skipped bigint;
 begin
   perform _check_import();
+  skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
   from (
@@ -17235,9 +17540,9 @@ begin
     retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    least(r.token, 1), _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority, r.run_at,
-    r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done, r.redrives,
-    r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
+    _has_started(r.token)::integer, _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
+    r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
     r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
@@ -17250,11 +17555,10 @@ begin
     keep_until, restore_data, headers, progress, payload, result
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    least(r.token, 1), _imported_id(r.parent_id), r.priority, r.outcome, r.run_at, r.enqueued_at,
-    r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key, r.group_key,
-    r.last_error, r.done_at, r.keep_until, r.restore_data,
-    r.headers, l.fields -> 'progress',
-    l.fields -> 'payload', l.fields -> 'result'
+    _has_started(r.token)::integer, _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
+    r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
+    l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
   where l.type = 'done_job';
@@ -17297,6 +17601,8 @@ begin
   from removed r where r.type not in ('header', 'end') group by r.type
   union all
   values ('existing_queue', cardinality(existing)), ('released_job', released)
+  union all
+  select 'existing_job', skipped where skipped > 0
   order by 1;
 end
 $$;
@@ -17521,6 +17827,7 @@ begin
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from job j
   where _queue_of(j.lane_id) = any (queue_ids)
@@ -17579,12 +17886,14 @@ begin
 
   return query
   select _to_record('external_id', q.name,
-    jsonb_build_object('external_id', x.external_id, 'job_id', x.job_id))::text
+    jsonb_build_object('external_id', x.external_id, 'job_id', h.id))::text
   from job_external_id x
   join queue q on q.id = x.queue_id and q.current
+  cross join _external_id_holder(x.queue_id, x.external_id) h (id)
   where x.queue_id = any (queue_ids)
-    and coalesce(_queue_of_job(x.job_id), (
-      select d.queue_id from done_job d where d.id = x.job_id and d.keep_until > clock limit 1
+    and x.number = 1
+    and coalesce(_queue_of_job(h.id), (
+      select d.queue_id from done_job d where d.id = h.id and d.keep_until > clock limit 1
     )) = any (queue_ids)
   order by q.name, x.external_id;
 
@@ -17602,7 +17911,8 @@ comment on function _export_records is 'Private: returns the records of the give
 -- _import_external_ids: assigns the external ids of an import to their jobs.
 --
 -- Locks:  as _reserve_external_id, in sorted order.
--- Raises: JQ004 if an external id names another job.
+-- Raises: JQ004 if the external id of a live job names another job.
+-- Notes:  A dead or done job is imported without an external id that is in use.
 create or replace function _import_external_ids()
 returns void
 language plpgsql
@@ -17614,12 +17924,14 @@ declare
   holder bigint;
 begin
   for wanted in
-    select (_find_queue(l.fields ->> 'queue')).id as queue_id, r.external_id, r.job_id, l.line
+    select (_find_queue(l.fields ->> 'queue')).id as queue_id, r.external_id, r.job_id, l.line,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live
     from import_line l, jsonb_populate_record(null::job_external_id, l.fields) r
     where l.type = 'external_id'
     order by 1, 2
   loop
     holder := _reserve_external_id(wanted.queue_id, wanted.external_id);
+    continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder
         using errcode = 'JQ004', hint = 'Check whether the jobs were already imported.';
@@ -17634,7 +17946,8 @@ comment on function _import_external_ids is 'Private: assigns the external ids o
 -- _import_keys: assigns the dedup keys of an import to their jobs.
 --
 -- Locks:  as _reserve_key, by key.
--- Raises: JQ004 if another job holds a key.
+-- Raises: JQ004 if another job holds the key of a live job.
+-- Notes:  The window of a job that has ended is skipped if its key is in use.
 create or replace function _import_keys()
 returns void
 language plpgsql
@@ -17646,7 +17959,9 @@ declare
   holder bigint;
 begin
   for wanted in
-    select l.line, r.key, _imported_id(r.job_id) as job_id, r.until,
+    select l.line, r.key,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live,
+      _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
       case when r.until is not null
         then date_trunc('minute', greatest(r.until, _now())) + interval '2 min' end as sweep_at
@@ -17659,6 +17974,7 @@ begin
     on conflict do nothing;
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
+    continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';
@@ -17699,9 +18015,10 @@ begin
   for used in
     select _lane_id((queue_ids -> r.settings)::bigint, r.priority) as id,
       count(r.group_key) > 0 as ordered, bool_or(r.linked) is true as linked,
-      count(r.lease_until) as leases
-    from import_line l, jsonb_to_record(l.fields)
-      r (settings text, priority integer, group_key text, linked boolean, lease_until text)
+      count(*) filter (where r.lease_until > r.enqueued_at) as leases
+    from import_line l, jsonb_to_record(l.fields) r (
+      settings text, priority integer, group_key text, linked boolean, lease_until timestamptz,
+      enqueued_at timestamptz)
     where l.type = 'job'
     group by 1
   loop
@@ -17711,27 +18028,15 @@ begin
   end loop;
   select jsonb_object_agg(x.id, case when x.id = any (existing) then _now() else x.created_at end)
   into earliest
-  from (select q.id, min(q.created_at) as created_at from queue q group by q.id) x;
+  from (
+    select q.id, min(q.created_at) as created_at
+    from queue q
+    where q.id = any (array(select i.new_id from import_id i where i.kind = 'queue'))
+    group by q.id
+  ) x;
 
-  insert into job (
-    id, lane_id, run_at, resume_at, turn, awaited, settings, token, attempt, waits_for, parent_id,
-    tree_id, enqueued_at, last_error, expires_at, expires_in, keep_done, redrives, dedup_key,
-    group_key, linked, children, on_dead, max_attempts, visibility_timeout, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter, progress, headers, payload
-  )
-  overriding system value
-  select _imported_id(r.id), _lane_id(x.queue_id::bigint, (x.fields ->> 'priority')::integer),
-    greatest(r.run_at, x.not_before),
-    coalesce(r.resume_at, case when m.moved then r.run_at end),
-    case when r.turn is not null and r.lease_until is not null then _turn_holds_slot()
-      when m.moved and r.turn = _turn_queued() then _turn_unparked()
-      else r.turn end,
-    m.moved or r.awaited, _imported_id(r.settings, 'settings'), least(r.token, 1),
-    r.attempt - num_nonnulls(r.lease_until), _imported_id(r.waits_for), _imported_id(r.parent_id),
-    _imported_id(r.tree_id), r.enqueued_at, r.last_error, r.expires_at, r.expires_in, r.keep_done,
-    r.redrives, r.dedup_key, r.group_key, r.linked, r.children, r.on_dead, r.max_attempts,
-    r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-    r.retry_jitter, x.fields -> 'progress', r.headers, x.fields -> 'payload'
+  insert into job overriding system value
+  select j.*
   from (
     select l.fields, q.queue_id,
       (earliest ->> q.queue_id)::timestamptz + interval '1 us' * (dense_rank() over w - 1)
@@ -17741,8 +18046,7 @@ begin
     window w as (partition by q.queue_id::bigint order by (l.fields ->> 'run_at')::timestamptz
       rows current row)
   ) x
-  cross join jsonb_populate_record(null::job, x.fields) r
-  cross join lateral (select r.turn is not null and r.run_at < x.not_before) m (moved);
+  cross join _reenter_job(_imported_job(x.fields, x.queue_id::bigint), 'import', x.not_before) j;
   return released;
 end
 $$;
@@ -17818,7 +18122,8 @@ begin
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.queue, dead_letter_queue => q.dead_letter_queue)
   from queues q
-  where q.dead_letter_queue is not null;
+  where q.dead_letter_queue is not null
+    and q.queue in (select l.fields ->> 'queue' from import_line l where l.type = 'queue');
   return existing;
 end
 $$;
@@ -17840,6 +18145,33 @@ as $$
 $$;
 
 comment on function _imported_id is 'Private: returns the id that the running import has assigned to an id of the export.';
+
+-- _imported_job: converts the record of a live job to a row of job, with the ids of this database.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _imported_job(fields jsonb, queue_id bigint)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  j job := jsonb_populate_record(null::job, fields - '{payload,progress}'::text[]);
+begin
+  j.id := _imported_id(j.id);
+  j.lane_id := _lane_id(queue_id, (fields ->> 'priority')::integer);
+  j.settings := _imported_id(j.settings, 'settings');
+  j.waits_for := _imported_id(j.waits_for);
+  j.parent_id := _imported_id(j.parent_id);
+  j.tree_id := _imported_id(j.tree_id);
+  j.progress := fields -> 'progress';
+  j.payload := fields -> 'payload';
+  return j;
+end
+$$;
+
+comment on function _imported_job is 'Private: converts the record of a live job to a row of job, with the ids of this database.';
 
 -- _json_field: returns an object with one field, or an empty object if the value is SQL null.
 --
@@ -17910,6 +18242,93 @@ end
 $$;
 
 comment on function _record_fields is 'Private: returns the known and the required fields of a type of export record.';
+
+-- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
+-- returns their number.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A record describes a stored job if the queue, the id and enqueued_at are equal. A live
+--         record is imported nevertheless if that job has never been claimed or has been cancelled.
+--         A job that has ended without a row is recognized by the dedup window that it has left, or
+--         by the external id of its successor.
+--         A job that is linked to an imported job is imported too, so that no tree is split. Its
+--         dedup key and external ids stay with the stored job.
+create or replace function _skip_stored_jobs()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  stored bigint[];
+  skipped bigint[];
+begin
+  stored := array(
+    select l.id
+    from import_line l
+    join queue q on q.name = l.fields ->> 'queue' and q.current
+    where l.id is not null and exists (
+      select
+      from (
+        select _queue_of(j.lane_id), j.enqueued_at, j.token > 0 from job j where j.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, true from dead_job d where d.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, d.outcome = 'acked'
+        from (table done_job union all table done_job_legacy) d
+        where d.id = l.id and d.keep_until > _now()
+        offset 0
+      ) s (queue_id, enqueued_at, ran)
+      where s.queue_id = q.id
+        and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and (s.ran or l.type <> 'job'))
+    union
+    select r.job_id
+    from import_line l
+    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join jsonb_to_record(l.fields)
+      r (job_id bigint, key text, until timestamptz, external_id text)
+    where l.type in ('dedup_key', 'external_id') and case l.type
+      when 'external_id' then _external_id_holder(q.id, r.external_id) = _successor(r.job_id)
+      else exists (
+          select from _key_row(q.id, r.key) k where k.job_id = r.job_id and k.until = r.until)
+        and not exists (select from job j where j.id = r.job_id offset 0)
+    end);
+  if cardinality(stored) = 0 then
+    return 0::bigint;
+  end if;
+
+  skipped := array(
+    with recursive unfinished as materialized (
+      select l.id from import_line l where l.type in ('job', 'dead_job')
+    ), edge as materialized (
+      select e.a, e.b
+      from import_line l, jsonb_to_record(l.fields) r (job_id bigint, on_id bigint),
+        lateral (values (r.job_id, r.on_id), (r.on_id, r.job_id)) e (a, b)
+      where l.type = 'link' and e.b in (table unfinished)
+    ), imported (id) as (
+      (table unfinished except select unnest(stored))
+      union
+      select e.b from imported i join edge e on e.a = i.id
+    )
+    select unnest(stored)
+    intersect
+    select l.id from import_line l where l.type in ('job', 'dead_job', 'done_job')
+    except
+    table imported);
+  delete from import_line l
+  where l.type in ('dedup_key', 'external_id')
+    and (l.fields ->> 'job_id')::bigint in (select unnest(stored));
+  delete from import_line l
+  where coalesce(l.id, (l.fields ->> 'job_id')::bigint) in (select unnest(skipped));
+  return cardinality(skipped)::bigint;
+end
+$$;
+
+comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --
@@ -18038,9 +18457,11 @@ $$;
 comment on function import_jobs is
   'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
   'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
-  'created, and existing queues keep their settings. The call with the last line returns a count '
-  'for each record type, for existing_queue and for released_job; other calls return no rows. '
-  'Errors: 22023, which names the invalid line; JQ004 if a dedup key is in use or a queue has '
+  'created, and existing queues keep their settings. A dead, done or claimed job that its queue '
+  'still has, as after purge_queue, is skipped. The call with the last line returns a count for '
+  'each record type, for existing_queue, for released_job and, if jobs were skipped, for '
+  'existing_job; other calls return no rows. Errors: 22023, which names the invalid line; JQ004 if '
+  'the dedup key or external id of a live job is in use, or a queue has '
   'another policy; JQ005; 25001 above READ COMMITTED.';
 
 -- _check_move: returns the ids of queues that can be moved to another shard together.
@@ -19157,7 +19578,7 @@ comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and re
 
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
--- Locks:  the rows of job, lane and mark (SKIP LOCKED); as _dead_letter_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
 -- Raises: nothing.
 -- Notes:  Such jobs come from producers that committed after drop_queue. Their lanes are
 --         deleted too; if jobs remain, the next sweep restores them (_restore_lanes).
@@ -19184,16 +19605,7 @@ begin
     limit n
     for update skip locked
   ) x;
-  delete from lane k
-  where k.ctid = any (array(
-    select l.ctid from lane l
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    for update skip locked));
-  delete from mark k
-  where k.ctid = any (array(
-    select m.ctid from mark m
-    where m.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
-    for update skip locked));
+  perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
 $$;
@@ -20781,7 +21193,8 @@ declare
         select l.ctid, l.ready
         from (
           (
-            select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token) as begun,
+              coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
             where _queue_of(j.lane_id) = target.id
@@ -20792,7 +21205,7 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
             from job j
             where _queue_of(j.lane_id) = target.id
@@ -20807,7 +21220,7 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true

@@ -15,7 +15,10 @@ select enqueue('q', '"a"', priority => 3, delay => '1 h', max_attempts => 2, vis
 create temp table original as table stored;
 select is(restore_job(pg_temp.id('a')), 'live', 'a live job is not restored');
 select cancel(pg_temp.id('a'));
-select count(*) from import_jobs(array(select export_jobs('{q}')));
+-- Another id makes the import copy the job.
+select count(*) from import_jobs(array(
+  select (line::jsonb || case when line::jsonb ? 'payload' then '{"id": 0}' else '{}' end::jsonb)::text
+  from export_jobs('{q}') line));
 select is(restore_job(pg_temp.id('a')), 'restored', 'a cancelled job is restored');
 select is((table stored), (table original), 'it has all its settings and its run time');
 select is((select priority from jobs), 3, 'it has its priority');

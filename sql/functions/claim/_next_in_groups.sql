@@ -58,7 +58,8 @@ declare
         select l.ctid, l.ready
         from (
           (
-            select j.ctid, j.id, j.token > 0 as begun, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token) as begun,
+              coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
             where _queue_of(j.lane_id) = target.id
@@ -69,7 +70,7 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
             from job j
             where _queue_of(j.lane_id) = target.id
@@ -84,7 +85,7 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, j.token > 0, coalesce(j.resume_at, j.run_at) as due,
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true

@@ -1,6 +1,6 @@
 -- discard_done: deletes a done or cancelled job and its error history.
 --
--- Locks:  the history row, then the rows of job_error.
+-- Locks:  the history row; as _delete_side_rows.
 -- Raises: 22023 for null.
 create or replace function discard_done(job_id bigint)
 returns text
@@ -18,7 +18,7 @@ begin
   if not _delete_done_job(job_id) then
     return _live_dead_or_gone(job_id);
   end if;
-  delete from job_error e where e.job_id = discard_done.job_id;
+  perform _delete_side_rows(array[job_id]);
   return 'discarded';
 end
 $$;

@@ -1,8 +1,7 @@
 -- drop_queue: drops a queue, and with force its live jobs.
 --
 -- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; then its rows of lane, queue_option, group_cursor, queue_minute, mark,
---         throttle and passed_over.
+--         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
 -- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
 --         for nulls; 25001 above READ COMMITTED.
 -- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
@@ -52,20 +51,13 @@ begin
   if force then
     dropped := _remove_jobs(target.id, running => true);
   end if;
-  delete from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
-  delete from queue_option o where o.queue_id = target.id;
-  delete from group_cursor c
-  where c.lane_id between _first_lane(target.id) and _last_lane(target.id);
+  perform _delete_queue_rows(target.id, null);
   -- A locked row expires with its minute.
   delete from queue_minute m
   where m.ctid = any (array(
     select o.ctid from queue_minute o
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
-  delete from throttle t where t.queue_id = target.id;
-  delete from passed_over p where p.queue_id = target.id;
-  delete from mark m where m.lane_id between _first_lane(target.id) and _last_lane(target.id);
-  delete from mark m where m.lane_id = -target.id;
   return dropped;
 end
 $$;

@@ -1,6 +1,6 @@
 -- discard_dead: deletes dead jobs and unblocks their groups.
 --
--- Locks:  as _lock_dead_jobs and _unpark_group_jobs.
+-- Locks:  as _lock_dead_jobs, _unpark_group_jobs and _delete_side_rows.
 -- Raises: as _lock_dead_jobs.
 create or replace function discard_dead(
   dead_ids bigint[] default null,
@@ -30,7 +30,7 @@ begin
   from removed r
   where r.blocks;
   perform _unpark_group_jobs(items);
-  perform _delete_links(ids);
+  perform _delete_side_rows(ids);
   return cardinality(ids)::bigint;
 end
 $$;

@@ -1,13 +1,10 @@
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_jobs, _register_producer and _restore_links.
+-- Locks:  as _lock_dead_jobs, _register_producer, _reenter_job and _restore_links.
 -- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
 --         if a job's parent has ended.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
---         A job keeps its token, so a worker with the old lease remains fenced out, and its
---         position in its group. It loses its dedup key, which another job may now hold. Expiry
---         restarts from now.
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -64,30 +61,14 @@ begin
       perform _add_lane(lane, ordered, linked);
     end loop;
     with removed as (
-      delete from dead_job d where d.id = any (ids) returning d.*
+      delete from dead_job d where d.id = any (ids)
+      returning d as dead, d.queue_id, d.group_key, d.blocks
     ), unblocked as (
       insert into passed_over (queue_id, group_key)
       select distinct r.queue_id, r.group_key from removed r where r.blocks
     )
-    insert into job (
-      id, lane_id, run_at, resume_at, enqueued_at, settings, turn, awaited, token, attempt,
-      last_error, expires_at, expires_in, keep_done, redrives, group_key, linked, parent_id,
-      on_dead, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay,
-      retry_max_delay, retry_jitter, headers, payload
-    )
-    overriding system value
-    select r.id, _lane_id(r.queue_id, r.priority), stamp,
-      case when r.group_key is not null then r.run_at end, r.enqueued_at, r.settings,
-      case when r.group_key is not null then _turn_unparked() end, r.group_key is not null,
-      r.token, 0, r.error,
-      stamp + coalesce(r.expires_in, q.expires_in), r.expires_in, r.keep_done,
-      coalesce(r.redrives, 0) + 1, r.group_key, r.linked, r.parent_id, r.on_dead, r.max_attempts,
-      r.visibility_timeout, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter, r.headers, r.payload
-    from removed r
-    cross join lateral (
-      select v.expires_in from queue v where v.version = r.settings offset 0
-    ) q;
+    insert into job overriding system value
+    select j.* from removed r, _reenter_job(_job_of_dead(r.dead), 'redrive', stamp) j;
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
       perform _restore_links(ids);

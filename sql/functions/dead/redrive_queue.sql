@@ -31,7 +31,7 @@ declare
   group_key text;
   payload jsonb;
   headers jsonb;
-  linked boolean;
+  ended record;
 begin
   perform _check_caller('redrive_queue');
   if dry_run is null then
@@ -78,16 +78,19 @@ begin
       origin := _apply_job_options(origin, letter.payload -> 'options');
     end if;
     if not dry_run then
-      delete from job j where j.id = letter.id returning j.linked into linked;
-      if linked or _pending_link_flags() is not null then
-        perform _clean_up_jobs('acked', null, array[letter.id], array[letter.id]);
+      delete from job j
+      where j.id = letter.id
+      returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+        _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+      into ended;
+      if ended.linked or (ended.item).job_id > 0 then
+        perform _clean_up_jobs('acked', array[ended.item], array[letter.id], array[letter.id]);
       end if;
       group_key := coalesce(
         letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
       job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _copy_errors(letter.id, job_id);
-      perform _forward_external_ids(letter.id, job_id);
+      perform _forward_side_rows(letter.id, job_id);
     end if;
     return next;
   end loop;

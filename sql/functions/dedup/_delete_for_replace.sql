@@ -1,7 +1,7 @@
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim.
+-- Locks:  the job's row; waits for a concurrent claim. As _reenter_job.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -26,8 +26,8 @@ begin
     insert into job overriding system value values (deleted.*);
     return null;
   end if;
-  if _has_side_rows(deleted) then
-    delete from run_limit r where r.job_id = deleted.id and r.token = 0;
+  if deleted.token > 0 or _has_side_rows(deleted) then
+    return _reenter_job(deleted, 'replace', null);
   end if;
   return deleted;
 end

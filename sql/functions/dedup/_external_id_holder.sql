@@ -3,6 +3,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The function is stable, so it cannot miss a job that moves between tables.
+--         An id can be assigned through a dedup key to a job that has gone to a dead-letter queue,
+--         or goes there before the producer commits. No row then names the job's successor.
 create or replace function _external_id_holder(queue_id bigint, external_id text)
 returns bigint
 language plpgsql
@@ -15,18 +17,17 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  holder constant bigint := (
+  holder bigint := (
     select x.job_id from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id
     order by x.number desc limit 1);
 begin
-  if exists (select from job j where j.id = holder) then
-    return holder;
-  end if;
-  return (
-    select d.id from dead_job d where d.id = holder
-    union all
-    select d.id from done_job d where d.id = holder and d.keep_until > _now()
-    limit 1);
+  while holder is not null loop
+    exit when exists (select from job j where j.id = holder);
+    exit when exists (select from dead_job d where d.id = holder)
+      or exists (select from done_job d where d.id = holder and d.keep_until > _now());
+    holder := nullif(greatest(_successor(holder), holder), holder);
+  end loop;
+  return holder;
 end
 $$;

@@ -16,6 +16,8 @@ as $$
 #variable_conflict use_variable
 begin
   return array(
-    select x.job_id from job_external_id x where x.external_id = external_id collate "C");
+    select distinct u.id
+    from job_external_id x, unnest(array[x.job_id, _successor(x.job_id)]) u (id)
+    where x.external_id = external_id collate "C" and u.id is not null);
 end
 $$;

@@ -1,4 +1,4 @@
--- _was_claimed: returns whether a job has ever been claimed.
+-- _was_claimed: returns whether a job is running or has started.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -11,6 +11,8 @@ set enable_seqscan = off
 set jit = off
 as $$
 begin
-  return exists (select from job j where j.id = _was_claimed.job_id and j.token > 0);
+  return exists (
+    select from job j
+    where j.id = _was_claimed.job_id and (_has_started(j.token) or j.lease_until is not null));
 end
 $$;

@@ -29,7 +29,7 @@ begin
   ahead := array(
     select m.id
     from (
-      select j.id, j.lease_until is not null as leased, j.token > 0 as begun,
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
         coalesce(j.resume_at, j.run_at) as due
       from job j
       where _queue_of(j.lane_id) = target.id
@@ -40,7 +40,8 @@ begin
           or not _needs_evaluation(j.linked, j.children)
           or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
       union all
-      select first.id, false, first.token > 0 and state.turn <> _turn_parked_group(), first.due
+      select first.id, false,
+        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
       from (
         values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
           (_turn_parked_group(), '-infinity')

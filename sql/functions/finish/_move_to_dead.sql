@@ -29,7 +29,7 @@ declare
   subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
   last_errors text[];
-  kept boolean[];
+  sought boolean[];
   forwarded bigint[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -98,7 +98,7 @@ begin
   select
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
-    array_agg(r.keep_done is not null order by r.id),
+    array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -106,12 +106,12 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, kept, forwarded, items, letter_ids, old_ids
+  into gone, last_errors, sought, forwarded, items, letter_ids, old_ids
   from removed r;
   for i in 1..cardinality(letter_ids) loop
-    perform _copy_errors(old_ids[i], letter_ids[i]);
-    perform _forward_external_ids(old_ids[i], letter_ids[i]);
-    if kept[width_bucket(old_ids[i], gone)] then
+    perform _forward_side_rows(old_ids[i], letter_ids[i]);
+    -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
+    if sought[width_bucket(old_ids[i], gone)] then
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
     end if;
   end loop;

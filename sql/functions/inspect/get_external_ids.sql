@@ -20,7 +20,14 @@ begin
   end if;
   return array(
     select e.external_id
-    from (select x.* from job_external_id x where x.job_id = job_id offset 0) e
+    from (
+      select distinct x.queue_id, x.external_id
+      from job_external_id x
+      -- An id can name the job through one that it succeeds; see _external_id_holder.
+      where x.job_id = any (job_id || array(
+        select f.failed_job_id from job_error f where f.job_id = job_id))
+      offset 0
+    ) e
     where _external_id_holder(e.queue_id, e.external_id) = job_id
     order by 1);
 end

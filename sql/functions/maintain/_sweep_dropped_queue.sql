@@ -1,6 +1,6 @@
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
--- Locks:  the rows of job, lane and mark (SKIP LOCKED); as _dead_letter_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
 -- Raises: nothing.
 -- Notes:  Such jobs come from producers that committed after drop_queue. Their lanes are
 --         deleted too; if jobs remain, the next sweep restores them (_restore_lanes).
@@ -27,16 +27,7 @@ begin
     limit n
     for update skip locked
   ) x;
-  delete from lane k
-  where k.ctid = any (array(
-    select l.ctid from lane l
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    for update skip locked));
-  delete from mark k
-  where k.ctid = any (array(
-    select m.ctid from mark m
-    where m.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
-    for update skip locked));
+  perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
 $$;

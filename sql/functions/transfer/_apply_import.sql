@@ -4,7 +4,7 @@
 -- Raises: as _check_import, _import_queues, _import_external_ids and _import_keys.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
---         A token only has to show whether the job was claimed; its epoch belongs to the source.
+--         A token only has to show whether the job has started; its epoch belongs to the source.
 --         JSON columns are read with ->, because jsonb_populate_record loses a JSON null.
 create or replace function _apply_import()
 returns table (item text, count bigint)
@@ -15,8 +15,10 @@ as $$
 declare
   existing bigint[];
   released bigint;
+  skipped bigint;
 begin
   perform _check_import();
+  skipped := _skip_stored_jobs();
   insert into import_id
   select u.id, _next_job_id(), 'job'
   from (
@@ -38,9 +40,9 @@ begin
     retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    least(r.token, 1), _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority, r.run_at,
-    r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done, r.redrives,
-    r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
+    _has_started(r.token)::integer, _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
+    r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
     r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
     r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
   from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
@@ -53,11 +55,10 @@ begin
     keep_until, restore_data, headers, progress, payload, result
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    least(r.token, 1), _imported_id(r.parent_id), r.priority, r.outcome, r.run_at, r.enqueued_at,
-    r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key, r.group_key,
-    r.last_error, r.done_at, r.keep_until, r.restore_data,
-    r.headers, l.fields -> 'progress',
-    l.fields -> 'payload', l.fields -> 'result'
+    _has_started(r.token)::integer, _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
+    r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
+    l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
   where l.type = 'done_job';
@@ -100,6 +101,8 @@ begin
   from removed r where r.type not in ('header', 'end') group by r.type
   union all
   values ('existing_queue', cardinality(existing)), ('released_job', released)
+  union all
+  select 'existing_job', skipped where skipped > 0
   order by 1;
 end
 $$;

@@ -46,6 +46,7 @@ begin
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from job j
   where _queue_of(j.lane_id) = any (queue_ids)
@@ -104,12 +105,14 @@ begin
 
   return query
   select _to_record('external_id', q.name,
-    jsonb_build_object('external_id', x.external_id, 'job_id', x.job_id))::text
+    jsonb_build_object('external_id', x.external_id, 'job_id', h.id))::text
   from job_external_id x
   join queue q on q.id = x.queue_id and q.current
+  cross join _external_id_holder(x.queue_id, x.external_id) h (id)
   where x.queue_id = any (queue_ids)
-    and coalesce(_queue_of_job(x.job_id), (
-      select d.queue_id from done_job d where d.id = x.job_id and d.keep_until > clock limit 1
+    and x.number = 1
+    and coalesce(_queue_of_job(h.id), (
+      select d.queue_id from done_job d where d.id = h.id and d.keep_until > clock limit 1
     )) = any (queue_ids)
   order by q.name, x.external_id;
 

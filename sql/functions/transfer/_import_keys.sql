@@ -1,7 +1,8 @@
 -- _import_keys: assigns the dedup keys of an import to their jobs.
 --
 -- Locks:  as _reserve_key, by key.
--- Raises: JQ004 if another job holds a key.
+-- Raises: JQ004 if another job holds the key of a live job.
+-- Notes:  The window of a job that has ended is skipped if its key is in use.
 create or replace function _import_keys()
 returns void
 language plpgsql
@@ -13,7 +14,9 @@ declare
   holder bigint;
 begin
   for wanted in
-    select l.line, r.key, _imported_id(r.job_id) as job_id, r.until,
+    select l.line, r.key,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live,
+      _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
       case when r.until is not null
         then date_trunc('minute', greatest(r.until, _now())) + interval '2 min' end as sweep_at
@@ -26,6 +29,7 @@ begin
     on conflict do nothing;
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
+    continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';

@@ -67,7 +67,8 @@ begin
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.queue, dead_letter_queue => q.dead_letter_queue)
   from queues q
-  where q.dead_letter_queue is not null;
+  where q.dead_letter_queue is not null
+    and q.queue in (select l.fields ->> 'queue' from import_line l where l.type = 'queue');
   return existing;
 end
 $$;

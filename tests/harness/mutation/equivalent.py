@@ -33,7 +33,6 @@ EQUIVALENT = {
         "the job is due, so it cannot match itself"
     ),
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
-    "_delete_for_replace/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
     "_evaluate_deps/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
@@ -89,6 +88,7 @@ EQUIVALENT = {
     ),
     "_select_grouped/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
     "_select_grouped/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (

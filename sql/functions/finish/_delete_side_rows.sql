@@ -1,0 +1,31 @@
+-- _delete_side_rows: deletes the side rows of jobs that are no longer stored in any table.
+--
+-- Locks:  those rows (SKIP LOCKED), and of an error history only the first row.
+-- Raises: nothing.
+-- Notes:  _sweep_side_rows later deletes the rows that this skips. It also deletes external ids,
+--         which precede jobs in the lock order and are free once their job is gone.
+create or replace function _delete_side_rows(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _delete_links(ids);
+  delete from job_error e
+  where e.job_id = any (array(
+    select x.job_id from job_error x
+    where x.job_id = any (ids) and x.number = 1
+    for update skip locked));
+  delete from run_limit r
+  where r.ctid = any (array(
+    select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from suspect s
+  where s.ctid = any (array(
+    select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
+end
+$$;

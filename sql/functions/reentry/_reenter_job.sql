@@ -1,0 +1,81 @@
+-- _reenter_job: returns a stored job in the state in which it enters its queue again, and resets
+-- its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.
+--
+-- Locks:  as _reset_side_rows.
+-- Raises: nothing.
+-- Notes:  This function decides what each entry resets. A column that it does not name is kept.
+--         `earliest` is the lowest run_at that the lane's watermarks allow.
+--
+--                      redrive        restore        import            replace
+--         attempts     restart        restart        kept              restart
+--         started      kept           no             kept              kept
+--         due          now            kept           kept              by the new call
+--         group order  kept           last           kept              by the new call
+--         expiry       restarts       restarts       kept              by the new call
+--         dedup key    dropped        kept           kept              kept
+--
+--         A move is an import. A replacement takes most columns from the new call, so only its side
+--         rows are reset here.
+--         A redriven or restored job never gets a lower token, so a worker with an old lease is
+--         fenced out. An imported job has a new id, so its token only shows whether it has started.
+--         An import releases a lease and refunds its attempt, unless the export marks the lease as
+--         expired. A sweep then recovers that lease like any other.
+create or replace function _reenter_job(stored job, entry text, earliest timestamptz)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  grouped constant boolean := stored.group_key is not null;
+begin
+  case entry
+    when 'redrive' then
+      stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+      stored.run_at := earliest;
+      stored.turn := case when grouped then _turn_unparked()::smallint end;
+      stored.awaited := grouped;
+      stored.dedup_key := null;
+      stored.redrives := coalesce(stored.redrives, 0) + 1;
+    when 'restore' then
+      stored.run_at := greatest(stored.run_at, earliest);
+      stored.turn := case when grouped then _turn_queued()::smallint end;
+      stored.token := _unstarted_token(stored.token);
+    when 'import' then
+      stored.token := _has_started(stored.token)::integer::bigint;
+      if stored.turn is not null and stored.lease_until is not null then
+        stored.turn := _turn_holds_slot()::smallint;
+      end if;
+      if stored.lease_until <= stored.enqueued_at then
+        stored.lease_until := _now();
+      else
+        stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
+        stored.lease_until := null;
+        stored.worker := null;
+      end if;
+      if stored.turn is not null and stored.run_at < earliest then
+        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
+          else stored.turn end;
+        stored.awaited := true;
+      end if;
+      stored.run_at := greatest(stored.run_at, earliest);
+      return stored;
+    when 'replace' then
+      perform _reset_side_rows(stored, options => true);
+      return stored;
+  end case;
+
+  perform _reset_side_rows(stored, options => false);
+  stored.attempt := 0;
+  stored.worker := null;
+  stored.progress := null;
+  stored.tree_id := null;
+  stored.expires_at := stored.run_at + coalesce(
+    stored.expires_in, (select q.expires_in from queue q where q.version = stored.settings));
+  return stored;
+end
+$$;

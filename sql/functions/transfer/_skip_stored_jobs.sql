@@ -1,0 +1,84 @@
+-- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
+-- returns their number.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A record describes a stored job if the queue, the id and enqueued_at are equal. A live
+--         record is imported nevertheless if that job has never been claimed or has been cancelled.
+--         A job that has ended without a row is recognized by the dedup window that it has left, or
+--         by the external id of its successor.
+--         A job that is linked to an imported job is imported too, so that no tree is split. Its
+--         dedup key and external ids stay with the stored job.
+create or replace function _skip_stored_jobs()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  stored bigint[];
+  skipped bigint[];
+begin
+  stored := array(
+    select l.id
+    from import_line l
+    join queue q on q.name = l.fields ->> 'queue' and q.current
+    where l.id is not null and exists (
+      select
+      from (
+        select _queue_of(j.lane_id), j.enqueued_at, j.token > 0 from job j where j.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, true from dead_job d where d.id = l.id
+        union all
+        select d.queue_id, d.enqueued_at, d.outcome = 'acked'
+        from (table done_job union all table done_job_legacy) d
+        where d.id = l.id and d.keep_until > _now()
+        offset 0
+      ) s (queue_id, enqueued_at, ran)
+      where s.queue_id = q.id
+        and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and (s.ran or l.type <> 'job'))
+    union
+    select r.job_id
+    from import_line l
+    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join jsonb_to_record(l.fields)
+      r (job_id bigint, key text, until timestamptz, external_id text)
+    where l.type in ('dedup_key', 'external_id') and case l.type
+      when 'external_id' then _external_id_holder(q.id, r.external_id) = _successor(r.job_id)
+      else exists (
+          select from _key_row(q.id, r.key) k where k.job_id = r.job_id and k.until = r.until)
+        and not exists (select from job j where j.id = r.job_id offset 0)
+    end);
+  if cardinality(stored) = 0 then
+    return 0::bigint;
+  end if;
+
+  skipped := array(
+    with recursive unfinished as materialized (
+      select l.id from import_line l where l.type in ('job', 'dead_job')
+    ), edge as materialized (
+      select e.a, e.b
+      from import_line l, jsonb_to_record(l.fields) r (job_id bigint, on_id bigint),
+        lateral (values (r.job_id, r.on_id), (r.on_id, r.job_id)) e (a, b)
+      where l.type = 'link' and e.b in (table unfinished)
+    ), imported (id) as (
+      (table unfinished except select unnest(stored))
+      union
+      select e.b from imported i join edge e on e.a = i.id
+    )
+    select unnest(stored)
+    intersect
+    select l.id from import_line l where l.type in ('job', 'dead_job', 'done_job')
+    except
+    table imported);
+  delete from import_line l
+  where l.type in ('dedup_key', 'external_id')
+    and (l.fields ->> 'job_id')::bigint in (select unnest(stored));
+  delete from import_line l
+  where coalesce(l.id, (l.fields ->> 'job_id')::bigint) in (select unnest(skipped));
+  return cardinality(skipped)::bigint;
+end
+$$;

@@ -1,0 +1,69 @@
+-- An import into the queue from which its export was taken.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir support/frozen_clock.sql
+\ir support/helpers.sql
+select plan(10);
+
+create temp table exported (line text);
+create function pg_temp.export() returns void language sql as $$
+  delete from exported;
+  insert into exported select export_jobs('{q}');
+$$;
+create function pg_temp.import() returns jsonb language sql as $$
+  select jsonb_object_agg(item, count) from import_jobs(array(table exported))
+$$;
+create function pg_temp.put(name text, dedup_for interval default null) returns bigint
+language sql as $$
+  select job_id from enqueue('q', to_jsonb(name), dedup_key => name, dedup_for => put.dedup_for,
+    options => jsonb_build_object('external_id', name))
+$$;
+create function pg_temp.reset() returns void language sql as $$
+  select drop_queue('q', force => true), create_queue('q', keep_done => '1 day');
+  select discard_dead(array(select job_id from dead_jobs)), array(select discard_done(job_id) from done_jobs);
+$$;
+
+select create_queue('q', keep_done => '1 day');
+select pg_temp.put(name, '1 day') from unnest('{done,dead,running,ends}'::text[]) name;
+select pg_temp.take(), pg_temp.settle('ack', 'done'), pg_temp.settle('dead_letter', 'dead');
+select pg_temp.put('starts'), pg_temp.put('purged'), pg_temp.export();
+select pg_temp.settle('ack', 'ends'), pg_temp.take('q', 1), purge_queue('q');
+select is(pg_temp.import(), '{"queue": 1, "job": 1, "dedup_key": 1, "external_id": 1,
+  "existing_queue": 1, "existing_job": 5, "released_job": 0}', 'the counts show the skipped jobs');
+select is(pg_temp.states(),
+  'done:done dead:dead running:running ends:done starts:running purged:ready',
+  'only the purged job comes back');
+select is(pg_temp.put('purged'), pg_temp.id('purged'), 'it has its external id');
+select throws_like('select pg_temp.import()', '%already has the external id',
+  'a second import is rejected');
+
+-- The keys and ids of ended jobs have been used again.
+select pg_temp.reset();
+select pg_temp.put('reused', '1 day'), pop('q'), enqueue('q', '"purged"'), pg_temp.export();
+select discard_done(pg_temp.id('reused')), release_dedup_key('q', 'reused'), purge_queue('q');
+create temp table holder as select pg_temp.put('reused', '2 days') as id;
+select lives_ok('select pg_temp.import()', 'an ended job does not need its key and id');
+select is(job_id, (table holder), 'the holder keeps the key') from enqueue('q', dedup_key => 'reused');
+select is(job_id, (table holder), 'and the id') from get_job_by_external_id('q', 'reused');
+
+-- Jobs that have ended without a row.
+select pg_temp.reset(), create_queue('letters');
+select alter_queue('q', keep_done => '0', dead_letter_queue => 'letters');
+select pg_temp.put('acked', '1 day'), pg_temp.put('failed'), pg_temp.export();
+select pg_temp.take(), pg_temp.settle('ack', 'acked'), pg_temp.settle('dead_letter', 'failed');
+select is(pg_temp.import() -> 'existing_job', '2', 'a window or a dead letter identifies the job');
+select purge_queue('letters');
+
+-- Trees.
+select pg_temp.reset();
+select enqueue_tree('{"queue": "q", "payload": "root", "children": [{"payload": "leaf"}]}');
+select dead_letter_job(pg_temp.id('root'));
+select enqueue_tree('{"queue": "q", "payload": "parent", "children": [
+  {"payload": "child", "options": {"external_id": "child"}}]}');
+select pg_temp.take(), pg_temp.export(), purge_queue('q'), pg_temp.import();
+select is(pg_temp.states(), 'root:dead leaf:dead child:running parent:waiting child:ready',
+  'a tree is skipped or imported as a whole');
+select is(state, 'running', 'the stored job keeps its id') from get_job_by_external_id('q', 'child');
+
+select * from finish();
+rollback;
