@@ -1648,6 +1648,32 @@ return case when isfinite(duration) then _fixed_interval(duration) else duration
 
 comment on function _fixed_interval_or_inf is 'Private: applies _fixed_interval unless the duration is infinite.';
 
+-- _payload_bytes: returns the approximate size of a job's payload and headers, before compression.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _payload_bytes(payload jsonb, headers jsonb)
+returns integer
+language sql
+stable
+return _json_bytes(payload) + coalesce(_json_bytes(headers), 0);
+
+comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
+
+-- _setting_name: returns the name of a session setting that belongs to this installation.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  One session can use several installations in a database, and they must not share a
+--         setting. The planner reduces a call with a literal to a constant.
+create or replace function _setting_name(name text)
+returns text
+language sql
+stable
+return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
+
+comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
+
 -- _now: returns the time used for all leases, run times and watermarks.
 --
 -- Locks:  none.
@@ -1684,20 +1710,6 @@ $$;
 
 comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
 
--- _setting_name: returns the name of a session setting that belongs to this installation.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  One session can use several installations in a database, and they must not share a
---         setting. The planner reduces a call with a literal to a constant.
-create or replace function _setting_name(name text)
-returns text
-language sql
-stable
-return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
-
-comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
-
 -- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
 -- a row written in a subtransaction.
 --
@@ -1710,6 +1722,47 @@ stable
 return xmin = pg_current_xact_id()::xid;
 
 comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
+
+-- _locks_left: returns how many more group and limit locks a call that claims from several queues
+-- may take, or null in other calls.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _locks_left()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
+
+comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
+
+-- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
+-- that the next claim reaches further.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  claim_delay_ms reads and clears the session setting. Do not call this for an attempt that
+--         changed nothing, because the consumer would then claim in a tight loop.
+create or replace function _record_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
+
+comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
+
+-- _spend_locks: subtracts n from _locks_left, if that is set.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _spend_locks(n integer)
+returns text
+language sql
+volatile
+return case when _locks_left() is not null
+  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
+
+comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
 
 -- _first_lane: returns the lowest possible lane id of a queue.
 --
@@ -5778,6 +5831,9 @@ begin
   end loop;
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
+  end if;
+  if changed then
+    perform _record_progress(target.id);
   end if;
   return changed;
 end
@@ -20321,6 +20377,38 @@ comment on function sweep_queue is
   'history: all queues share the history tables, so only sweep removes history. Errors: JQ001, '
   '22023, 25001.';
 
+-- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
+
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
 -- Locks:  as _try_lock_ready and _lock_group_batch.
@@ -20472,6 +20560,8 @@ begin
       again := _park_group_backlog(target, 1000) or again;
     end if;
     exit when not (short and again and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
     n := n - taken;
     round := round + 1;
   end loop;
@@ -20485,6 +20575,7 @@ comment on function _claim_grouped is 'Private: claims up to n jobs from a queue
 -- Locks:  as _lock_limit_usage and _claim_grouped.
 -- Raises: as _claim_grouped.
 -- Notes:  One claim per queue proceeds at a time. Concurrent claims return no rows.
+--         A call that already holds many locks takes no more for queues that cannot start a job.
 create or replace function _claim_limited(
   queue text,
   worker text,
@@ -20510,6 +20601,12 @@ begin
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
+  if _locks_left() < 400 then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
   state := _lock_limit_usage(target);
   n := least(
     n,
@@ -20540,6 +20637,91 @@ $$;
 
 comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
+-- _claim_past_suspects: continues a claim of n jobs that took only `taken`, because _defer_suspects
+-- released the others. `together` means that the caller is claim_group.
+--
+-- Locks:  as _postpone_suspects and claim.
+-- Raises: as claim.
+-- Notes:  Postpones the further suspects in bulk and claims again, up to three times. The setting
+--         `continuing` keeps those claims from continuing in turn.
+--         A batch or a claim with max_bytes ends once it has a job.
+create or replace function _claim_past_suspects(
+  queue text,
+  worker text,
+  n integer,
+  taken integer,
+  visibility_timeout interval,
+  together boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  held integer;
+  more integer;
+begin
+  if current_setting(_setting_name('continuing'), true) = 'on' then
+    return;
+  end if;
+  perform set_config(_setting_name('continuing'), 'on', true);
+  for round in 1..3 loop
+    held := nullif(current_setting(_setting_name('held')), '')::integer;
+    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
+    perform set_config(_setting_name('held'), '', true);
+    exit when not _postpone_suspects(target.id, n - taken, held);
+    return query
+    select *
+    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform set_config(_setting_name('continuing'), '', true),
+    set_config(_setting_name('held'), '', true);
+end
+$$;
+
+comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
+
+-- _claim_within_bytes: calls claim, or claim_group if `together` is set, within _max_bytes.
+--
+-- Locks:  as claim and claim_group.
+-- Raises: as claim and claim_group.
+-- Notes:  With `spend`, the jobs are subtracted from _max_bytes. The last queue of a call skips
+--         that, because measuring a compressed payload is expensive.
+create or replace function _claim_within_bytes(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  together boolean,
+  spend boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n > 1 and _max_bytes() is not null then
+    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
+  end if;
+  if together then
+    return query
+    select * from claim_group(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  else
+    return query
+    select * from claim(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  end if;
+end
+$$;
+
+comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
+
 -- _defer_suspects: releases the newly claimed suspects that a worker may not hold, and returns
 -- their ids.
 --
@@ -20547,9 +20729,10 @@ comment on function _claim_limited is 'Private: claims as many of n jobs as max_
 --         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
 -- Raises: nothing.
 -- Notes:  Filtering after the claim costs other claims nothing, and moves the deferred jobs away
---         from the lane's head. The random delay spreads them out. It grows with the time that they
---         have waited, so that slow jobs cause few deferrals. The later jobs of a group are
---         deferred with its suspect, which preserves their order. pop holds no job and is exempt.
+--         from the lane's head. The later jobs of a group are deferred with its suspect, which
+--         preserves their order. pop holds no job and is exempt.
+--         If any job is released, the setting `held` tells the claim to continue. It is the highest
+--         max_held of the suspects that the worker may not hold.
 create or replace function _defer_suspects(job_ids bigint[], worker text)
 returns bigint[]
 language plpgsql
@@ -20617,20 +20800,23 @@ begin
       ids := ids || claimed.id;
       tokens := tokens || claimed.token;
       groups := groups || claimed.group_key;
-      delays := delays || coalesce(delays[in_group], (0.05 + 0.95 * random())
-        * least(greatest((clock - claimed.since) / 4, '1 second'), '5 minutes'));
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
     end if;
   end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  perform set_config(_setting_name('held'),
+    case when held is null or held >= max_held then 2147483647 else held end::text, true);
   return array(
-    select r.job_id from release_many(ids, tokens, delays) r
-    where ids is not null and r.outcome = 'released');
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
 end
 $$;
 
 comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
 
--- _evaluate_deps: evaluates the prerequisites of jobs and returns how many jobs may run. The others
--- are parked, or cancelled or held according to on_dead.
+-- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
+-- The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
 -- Raises: nothing.
@@ -20652,6 +20838,7 @@ declare
   free bigint;
   locked constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
 begin
   perform _park_dependents(locked);
   perform _apply_on_dead(locked);
@@ -20664,11 +20851,18 @@ begin
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);
   get diagnostics free = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at < 'infinity'
+      and _needs_evaluation(j.linked, j.children));
   return free;
 end
 $$;
 
-comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs and returns how many jobs may run. The others are parked, or cancelled or held according to on_dead.';
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
 
 -- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
 --
@@ -20764,6 +20958,7 @@ begin
         and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and j.run_at <= clock
         and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
       order by j.run_at, j.id
       limit reach
     ) r;
@@ -20883,58 +21078,6 @@ end
 $$;
 
 comment on function _interleave_groups is 'Private: returns the ctids of up to n jobs that may run next in the given groups: the first job of each group, then the second of each, and so on.';
-
--- _jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed max_bytes, or n.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  This is an estimate, because groups and concurrent claims can change which jobs come
---         next. Releasing the excess after a claim would be exact, but would reorder the queue.
-create or replace function _jobs_within_bytes(queue text, n integer, max_bytes bigint)
-returns integer
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  target constant queue := _find_queue(queue);
-begin
-  return coalesce((
-    select x.jobs
-    from (
-      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id
-        from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select _json_bytes(j.payload) + coalesce(_json_bytes(j.headers), 0) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-        order by j.run_at, j.id
-        limit n
-      ) ready
-      window w as (rows unbounded preceding)
-      limit n
-    ) x
-    where x.bytes > max_bytes
-    limit 1)::integer, n);
-end
-$$;
-
-comment on function _jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n.';
 
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
 --
@@ -21133,6 +21276,20 @@ $$;
 
 comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
 
+-- _max_bytes: returns the bytes of payloads and headers that settle_and_claim may still claim, or
+-- null if there is no limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value is a setting, because the arguments of claim and claim_group are released.
+create or replace function _max_bytes()
+returns bigint
+language sql
+volatile
+return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
+
+comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
+
 -- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
 --
 -- Locks:  none. The caller must take the group locks before the calling statement begins.
@@ -21308,6 +21465,159 @@ $$;
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
+-- _plain_jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed
+-- _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
+--         the excess after a claim would be exact, but would reorder the queue.
+create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_bytes constant bigint := _max_bytes();
+begin
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
+
+-- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
+-- worker may not hold, and returns whether another claim may find a job.
+--
+-- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
+-- Raises: nothing.
+-- Notes:  The worker may hold only suspects whose max_held exceeds `held`. Suspects that precede no
+--         other job stay ready for other workers, unless they fill the scan of 1,000 jobs.
+--         The result is that of a claim and a release. A grouped suspect keeps its slot, so the
+--         later jobs of its group still wait for it.
+create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ready record;
+  scanned integer := 0;
+  others integer := 0;
+  ids bigint[] := array[]::bigint[];
+  groups text[] := array[]::text[];
+  delays interval[] := array[]::interval[];
+  in_front integer;
+  ctids tid[] := array[]::tid[];
+  stamp timestamptz;
+begin
+  for ready in
+    select r.ctid, r.id, r.group_key, s.since
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.ctid, j.id, j.group_key, j.attempt, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+    ) r
+    left join lateral (
+      select i.since
+      from suspect i
+      where i.job_id = r.id
+        and i.attempt = r.attempt + 1
+        and i.max_held <= held
+        and (r.turn is null or r.turn = _turn_holds_slot())
+      offset 0
+    ) s on true
+  loop
+    if ready.since is not null then
+      ctids := ctids || ready.ctid;
+      ids := ids || ready.id;
+      delays := delays || coalesce(
+        case when ready.group_key is not null
+          then delays[array_position(groups, ready.group_key)] end,
+        _suspect_delay(clock - ready.since));
+      groups := groups || ready.group_key;
+    else
+      in_front := cardinality(ids);
+      others := others + case when ready.group_key = any (groups) then 0 else 1 end;
+    end if;
+    scanned := scanned + 1;
+    exit when others >= n or scanned = 1000;
+  end loop;
+  if scanned = 1000 then
+    in_front := cardinality(ids);
+  end if;
+
+  if in_front > 0 then
+    ctids := _try_lock_ready(ctids[:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[:in_front]);
+    update job j
+    set run_at = stamp + delays[array_position(ids, j.id)],
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+    where j.ctid = any (ctids);
+    if found then
+      perform _record_progress(queue_id);
+    end if;
+  end if;
+  return in_front is not null;
+end
+$$;
+
+comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
+
 -- _round_robin_candidates: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
@@ -21403,6 +21713,7 @@ begin
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       candidates := candidates || _interleave_groups(
         target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
+      perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
       if enough then
@@ -21532,6 +21843,7 @@ comment on function _scan_candidates is 'Private: scans a queue in claim order u
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
 --         4. For claim_group (`together`), replace the candidates with one batch.
+--         5. Under max_bytes, keep only the first candidates.
 --         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
 --         batch of ungrouped jobs for claim_group is left to the second round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
@@ -21572,6 +21884,7 @@ begin
   else
     clock := _now();
     front := _scan_candidates(target, n, together, round);
+    perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
@@ -21600,12 +21913,33 @@ begin
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
   end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
   passed := front.passed;
   enough := front.enough;
 end
 $$;
 
 comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
+-- _suspect_delay: returns how long to postpone a suspect that has waited for the given time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The random factor spreads suspects out. The delay grows with the time that they have
+--         waited, so that slow jobs cause few postponements.
+create or replace function _suspect_delay(waited interval)
+returns interval
+language sql
+volatile
+return (0.05 + 0.95 * random()) * least(greatest(waited / 4, '1 second'), '5 minutes');
+
+comment on function _suspect_delay is 'Private: returns how long to postpone a suspect that has waited for the given time.';
 
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
@@ -21659,9 +21993,44 @@ $$;
 
 comment on function _version_timeout is 'Private: returns the visibility timeout in a version of a queue''s settings.';
 
+-- _within_lock_share: returns n, reduced so that a claim from a queue with groups takes only one of
+-- several equal shares of _locks_left.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _within_lock_share(queue text, n integer, shares integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  share constant integer := greatest(_locks_left() / shares, 1);
+begin
+  if n <= share then
+    return n;
+  end if;
+  perform
+  from queue q
+  where q.name = _within_lock_share.queue collate "C"
+    and q.current
+    and exists (
+      select from lane l
+      where l.id between _first_lane(q.id) and _last_lane(q.id) and l.ordered
+      offset 0);
+  return case when found then share else n end;
+end
+$$;
+
+comment on function _within_lock_share is 'Private: returns n, reduced so that a claim from a queue with groups takes only one of several equal shares of _locks_left.';
+
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects and _claim_past_suspects.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout; as _claim_grouped.
 -- Notes:  Runs _maintain_queue first, even for a paused queue. Queues with limits continue in
@@ -21692,6 +22061,7 @@ declare
   ordered boolean;
   linked boolean;
   run_time interval;
+  taken integer;
 begin
   select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
     coalesce(q.max_running, q.rate_limit) is not null as limited,
@@ -21722,10 +22092,8 @@ begin
   then
     perform _maintain_queue(target.id);
     clock := _now();
-    -- A schedule may have enqueued the queue's first job with a group.
-    target.waits := target.waits or exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    target.waits := true;
   end if;
 
   if target.waits then
@@ -21735,75 +22103,85 @@ begin
       perform _evaluate_lane_heads(target.id, n);
       run_time := _queue_run_limit(target.id);
     end if;
+    if _max_bytes() is not null then
+      n := _plain_jobs_within_bytes(target.id, n);
+    end if;
   end if;
   if target.limited then
     return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-    return;
   elsif ordered then
     return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-    return;
+  else
+    -- test point: claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        worker = claim.worker,
+        lease_until = least(clock + coalesce(
+          claim.visibility_timeout,
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, clock) end)
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id
+          from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select r.ctid
+          from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null
+            and r.turn is null
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit n
+          for update skip locked
+        ) ready
+        limit case when target.paused then 0 else greatest(n, 0) end
+      ))
+      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(
+          j.max_attempts,
+          case when j.settings = target.version then target.max_attempts
+            else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
+        clock, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select *
+    from claimed c
+    where not _may_be_suspect(c.last_error) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
   end if;
 
-  -- test point: claim update
-  return query
-  with claimed as (
-    update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-      attempt = j.attempt + 1,
-      worker = claim.worker,
-      lease_until = least(clock + coalesce(
-        claim.visibility_timeout,
-        j.visibility_timeout,
-        case when j.settings = target.version then target.visibility_timeout
-          else _version_timeout(j.settings) end),
-        case when _has_side_rows(j) or run_time is not null
-          then _start_deadline(j.id, j.token, run_time, clock) end)
-    where j.ctid = any (array(
-      select ready.ctid
-      from (
-        select distinct l.id
-        from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select r.ctid
-        from job r
-        where r.lane_id = lane.id
-          and r.lane_id > 0
-          and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and r.run_at <= clock
-          -- test point: claim lease check
-          and r.lease_until is null
-          and r.turn is null
-          and (r.expires_at is null or r.expires_at > clock)
-        order by r.run_at, r.id
-        limit n
-        for update skip locked
-      ) ready
-      limit case when target.paused then 0 else greatest(n, 0) end
-    ))
-    returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-      coalesce(
-        j.max_attempts,
-        case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-      _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-      clock, j.last_error, j.parent_id, nullif(j.children, 0)
-  )
-  select *
-  from claimed c
-  where not _may_be_suspect(c.last_error) or c.id <> all ((
-    select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-  order by c.priority desc, c.run_at, c.id;
+  get diagnostics taken = row_count;
+  if taken < n then
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
+    end if;
+  end if;
 end
 $$;
 
 comment on function claim is
   'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
   'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
-  'no rows if no job is ready, the queue is paused, or n is null or less than 1. Each claim '
+  'no rows if no job is ready, the queue is paused, or n is null or less than 1. The work of one '
+  'call is limited, so after an empty claim, sleep only for claim_delay_ms. Each claim '
   'increases the job''s token and attempt. Settle each job with its job_id and token before '
   'lease_until. One worker label gets only a few of the jobs whose leases keep expiring; claim '
   'postpones the others. No lease lasts beyond the max_run_time of the job or its queue. '
@@ -21818,6 +22196,8 @@ comment on function claim is
 -- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
 --         A job can be due although the claim was empty, for example while another transaction
 --         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
+--         It is 1 only once after each claim that made progress, for the same reason. The session
+--         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
 language plpgsql
@@ -21826,18 +22206,46 @@ security definer
 set search_path from current
 as $$
 declare
-  target constant queue := _find_queue(queue);
-  due timestamptz := next_run_at(queue);
+  target queue;
+  polled record;
+  due timestamptz;
   remaining numeric;
+  progress text;
+  tended text;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
       using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
   end if;
+  if strpos(queue collate "C", '*') > 0 then
+    for polled in select * from poll_queues(array[queue]) loop
+      begin
+        max_ms := least(max_ms, case
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
+      exception when sqlstate 'JQ001' then
+        null;
+      end;
+    end loop;
+    return max_ms;
+  end if;
+
+  target := _find_queue(queue);
+  progress := _setting_name('progress') || '_' || target.id;
+  tended := _setting_name('tended') || '_' || target.id;
+  if current_setting(tended, true) = '0' then
+    perform set_config(tended, '', false);
+    return 1;
+  end if;
+  due := next_run_at(queue);
   if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
     due := least(greatest(due, _limited_until(target)), _next_due(target));
   end if;
   remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+  if current_setting(progress, true) = 'on' then
+    perform set_config(progress, '', false);
+    remaining := case when remaining <= 0 then 1 else remaining end;
+  end if;
   return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
 end
 $$;
@@ -21847,8 +22255,10 @@ comment on function claim_delay_ms is
   'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
   'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
   'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
-  'blocked. max_ms bounds how late the consumer notices an expired lease or a missed '
-  'notification. Errors: JQ001, 22023.';
+  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
+  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
+  'notification. * in queue stands for any characters; the result is then the shortest delay of '
+  'the matching queues. Errors: JQ001, 22023.';
 
 -- claim_group: leases up to n consecutive jobs of one group as a batch.
 --
@@ -21872,6 +22282,7 @@ as $$
 declare
   target constant queue := _find_queue(queue);
   linked boolean;
+  taken integer;
 begin
   -- Claims nothing, but checks the arguments.
   perform claim(queue, worker, 0, visibility_timeout);
@@ -21882,7 +22293,8 @@ begin
     end if;
     linked := exists (
       select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+        and _lane_has_side_rows(l));
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
@@ -21894,6 +22306,11 @@ begin
       return query
       select *
       from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
+    end if;
+    get diagnostics taken = row_count;
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
     end if;
   end if;
 end
@@ -22075,10 +22492,15 @@ comment on function pop is
 
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_mixed, then as claim, which skips locked rows.
+-- Locks:  as _settle_mixed, then as claim, which skips locked rows. No further claim starts once
+--         the claims have taken 500 group and limit locks, or have updated 5,000 other jobs.
 -- Raises: as _settle_mixed, claim and claim_group; JQ005 for an unknown option.
 -- Notes:  Plain acks and a single queue skip the checks of the other arguments. The queues of a
---         pattern are tried in random order, which is fair on average and needs no state.
+--         pattern are tried in random order, which is fair on average and needs no state. One that
+--         is dropped meanwhile is skipped; claim raises JQ001 before it returns any row.
+--         With limits, the first elements must not starve the last. Each element then has its own
+--         max_bytes, which workers rely on, and an equal share of the remaining locks.
+--         Maintenance has its own budget, which the claims of one statement share.
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -22126,10 +22548,13 @@ as $$
 declare
   outcomes text[];
   names text[];
-  name text;
+  listed text;
   wanted integer;
+  is_pattern boolean;
+  several boolean;
   size integer;
   taken integer;
+  max_updates bigint;
 begin
   if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
@@ -22158,30 +22583,62 @@ begin
   end if;
 
   perform _check_queue_list(queues, limits, by_group), _check_options(options);
+  several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
+  if several then
+    perform set_config(_setting_name('locks_left'), '500', true);
+    max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
+  end if;
   for i in 1..cardinality(queues) loop
     wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
+    continue when wanted = 0;
+    if max_bytes is not null and (limits is not null or i = 1) then
+      perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+    end if;
+    is_pattern := strpos(queues[i] collate "C", '*') > 0;
     names := array[queues[i]];
-    if wanted > 0 and strpos(queues[i] collate "C", '*') > 0 then
+    if is_pattern then
       names := array(
         select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
     end if;
-    foreach name in array names loop
-      exit when wanted = 0;
-      size := case when max_bytes is null or wanted = 1 then wanted
-        else _jobs_within_bytes(name, wanted, max_bytes) end;
-      if by_group[i] then
-        return query
-        select 'claimed', i::bigint, c.*
-        from claim_group(name, worker, size, visibility_timeout) c;
+    foreach listed in array names loop
+      exit when wanted = 0 or _max_bytes() < 0;
+      size := wanted;
+      if several then
+        if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates then
+          perform _record_progress(q.id)
+          from queue q where q.name = listed collate "C" and q.current;
+          continue;
+        end if;
+        if limits is not null and by_group[i] is not true then
+          size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
+        end if;
+      end if;
+      taken := 0;
+      if is_pattern then
+        begin
+          -- test point: claim matched queue
+          return query
+          select 'claimed', i::bigint, c.*
+          from _claim_within_bytes(
+            listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+          get diagnostics taken = row_count;
+        exception when sqlstate 'JQ001' then
+          null;
+        end;
       else
         return query
-        select 'claimed', i::bigint, c.* from claim(name, worker, size, visibility_timeout) c;
+        select 'claimed', i::bigint, c.*
+        from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
+          max_bytes is not null and limits is null and i < cardinality(queues)) c;
+        get diagnostics taken = row_count;
       end if;
-      get diagnostics taken = row_count;
       n := n - taken;
+      max_updates := max_updates + taken;
       wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
     end loop;
   end loop;
+  perform set_config(_setting_name('max_bytes'), '', true),
+    set_config(_setting_name('locks_left'), '', true);
 end
 $$;
 
@@ -22195,9 +22652,11 @@ comment on function settle_and_claim is
   'repeating a call whose response was lost: a job that the first call appears to have settled '
   'then returns the action''s normal outcome. The claimed jobs follow, with outcome ''claimed'', '
   'their ordinal in queues, and the columns of claim. queues are tried in order, and * in a name '
-  'stands for any characters. limits caps the jobs from each element of queues, and by_group '
-  'takes them as in claim_group. The claim from each queue ends with the job at which payloads '
-  'and headers exceed about max_bytes. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
+  'stands for any characters. A pattern never raises JQ001. limits caps the jobs from each element '
+  'of queues, and by_group takes them as in claim_group. The call ends with the job at which '
+  'payloads and headers exceed about max_bytes. With limits, max_bytes applies to each element. '
+  'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
+  'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
 
 -- wait_begin: registers the session as an idle consumer, so that producers notify it.
 --
@@ -22255,6 +22714,19 @@ $$;
 comment on function wait_end is
   'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
   'Errors: JQ001, JQ004, 22023.';
+
+-- _spend_bytes: subtracts a claimed job from _max_bytes, and returns true.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _spend_bytes(payload jsonb, headers jsonb)
+returns boolean
+language sql
+volatile
+return set_config(_setting_name('max_bytes'),
+  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+
+comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
 
 do $$ begin perform _finish_release(); end $$;
 

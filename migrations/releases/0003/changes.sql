@@ -101,6 +101,34 @@ begin
 end
 $$;
 
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
+
 create or replace function _capabilities()
 returns table (name text, kind text, capability text)
 language sql
@@ -268,9 +296,221 @@ begin
       again := _park_group_backlog(target, 1000) or again;
     end if;
     exit when not (short and again and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
     n := n - taken;
     round := round + 1;
   end loop;
+end
+$$;
+
+create or replace function _claim_limited(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  if _locks_left() < 400 then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _claim_past_suspects(
+  queue text,
+  worker text,
+  n integer,
+  taken integer,
+  visibility_timeout interval,
+  together boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  held integer;
+  more integer;
+begin
+  if current_setting(_setting_name('continuing'), true) = 'on' then
+    return;
+  end if;
+  perform set_config(_setting_name('continuing'), 'on', true);
+  for round in 1..3 loop
+    held := nullif(current_setting(_setting_name('held')), '')::integer;
+    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
+    perform set_config(_setting_name('held'), '', true);
+    exit when not _postpone_suspects(target.id, n - taken, held);
+    return query
+    select *
+    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform set_config(_setting_name('continuing'), '', true),
+    set_config(_setting_name('held'), '', true);
+end
+$$;
+
+comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
+
+create or replace function _claim_within_bytes(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  together boolean,
+  spend boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n > 1 and _max_bytes() is not null then
+    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
+  end if;
+  if together then
+    return query
+    select * from claim_group(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  else
+    return query
+    select * from claim(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  end if;
+end
+$$;
+
+comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
+
+create or replace function _defer_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if current_setting(_setting_name('popping'), true) = 'on'
+    or not exists (select from suspect s where s.job_id = any (job_ids))
+  then
+    return array[]::bigint[];
+  end if;
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _defer_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _defer_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  perform set_config(_setting_name('held'),
+    case when held is null or held >= max_held then 2147483647 else held end::text, true);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
 end
 $$;
 
@@ -448,6 +688,98 @@ end
 $$;
 
 comment on function _delete_side_rows is 'Private: deletes the side rows of jobs that are no longer stored in any table.';
+
+create or replace function _evaluate_deps(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  free bigint;
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  perform _apply_on_dead(locked);
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at < 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free;
+end
+$$;
+
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  loop
+    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
+    reach := least(10 * reach, 1000);
+  end loop;
+end
+$$;
 
 create or replace function _expire_jobs(n integer, whole boolean)
 returns bigint
@@ -1513,6 +1845,14 @@ begin
 end
 $$;
 
+create or replace function _locks_left()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
+
+comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
+
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -1561,6 +1901,14 @@ begin
   perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
 end
 $$;
+
+create or replace function _max_bytes()
+returns bigint
+language sql
+volatile
+return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
+
+comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
 
 create or replace function _may_be_suspect(last_error text)
 returns boolean
@@ -1804,6 +2152,232 @@ return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
 
+create or replace function _park_group_backlog(target queue, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail timestamptz := _queue_tail(target.id, clock);
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  blocked boolean;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  free loose_end[] := array[]::loose_end[];
+begin
+  for backlog_key, large in
+    select * from _backlogged_groups(target, n, tail, clock)
+  loop
+    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
+    tail := _queue_tail(target.id, clock);  -- a holder may be in a lane that was just added
+    holders := array(
+      select h.id
+      from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = backlog_key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail);
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    blocked := found;
+    excess := case when blocked then holders
+      when cardinality(holders) > target.group_limit
+        then _excess_slot_holders(holders, target.group_limit) end;
+    if not blocked then
+      if cardinality(holders) < target.group_limit then
+        free := free || array_fill(
+          _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
+        continue;
+      end if;
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and (x.id = any (excess)) is not true
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not large and contended < 100;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
+end
+$$;
+
+create or replace function _payload_bytes(payload jsonb, headers jsonb)
+returns integer
+language sql
+stable
+return _json_bytes(payload) + coalesce(_json_bytes(headers), 0);
+
+comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
+
+create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_bytes constant bigint := _max_bytes();
+begin
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
+
+create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ready record;
+  scanned integer := 0;
+  others integer := 0;
+  ids bigint[] := array[]::bigint[];
+  groups text[] := array[]::text[];
+  delays interval[] := array[]::interval[];
+  in_front integer;
+  ctids tid[] := array[]::tid[];
+  stamp timestamptz;
+begin
+  for ready in
+    select r.ctid, r.id, r.group_key, s.since
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.ctid, j.id, j.group_key, j.attempt, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+    ) r
+    left join lateral (
+      select i.since
+      from suspect i
+      where i.job_id = r.id
+        and i.attempt = r.attempt + 1
+        and i.max_held <= held
+        and (r.turn is null or r.turn = _turn_holds_slot())
+      offset 0
+    ) s on true
+  loop
+    if ready.since is not null then
+      ctids := ctids || ready.ctid;
+      ids := ids || ready.id;
+      delays := delays || coalesce(
+        case when ready.group_key is not null
+          then delays[array_position(groups, ready.group_key)] end,
+        _suspect_delay(clock - ready.since));
+      groups := groups || ready.group_key;
+    else
+      in_front := cardinality(ids);
+      others := others + case when ready.group_key = any (groups) then 0 else 1 end;
+    end if;
+    scanned := scanned + 1;
+    exit when others >= n or scanned = 1000;
+  end loop;
+  if scanned = 1000 then
+    in_front := cardinality(ids);
+  end if;
+
+  if in_front > 0 then
+    ctids := _try_lock_ready(ctids[:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[:in_front]);
+    update job j
+    set run_at = stamp + delays[array_position(ids, j.id)],
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+    where j.ctid = any (ctids);
+    if found then
+      perform _record_progress(queue_id);
+    end if;
+  end if;
+  return in_front is not null;
+end
+$$;
+
+comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
+
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -1999,6 +2573,14 @@ end
 $$;
 
 comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
+
+create or replace function _record_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
+
+comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
 
 create or replace function _record_reported_failures(job_ids bigint[])
 returns void
@@ -2338,6 +2920,102 @@ return interval '1 hour';
 
 comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
 
+create or replace function _round_robin_candidates(
+  target queue,
+  n integer,
+  linked boolean,
+  out candidates tid[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  groups text[];
+  locked text[] := array[]::text[];
+begin
+  candidates := array[]::tid[];
+  passed := 0;
+  enough := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        passed := passed + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      candidates := candidates || _interleave_groups(
+        target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if enough then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -2496,6 +3174,7 @@ begin
   else
     clock := _now();
     front := _scan_candidates(target, n, together, round);
+    perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
@@ -2523,6 +3202,13 @@ begin
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
   passed := front.passed;
   enough := front.enough;
@@ -2633,6 +3319,24 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
+create or replace function _spend_bytes(payload jsonb, headers jsonb)
+returns boolean
+language sql
+volatile
+return set_config(_setting_name('max_bytes'),
+  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+
+comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
+
+create or replace function _spend_locks(n integer)
+returns text
+language sql
+volatile
+return case when _locks_left() is not null
+  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
+
+comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -2708,6 +3412,14 @@ end
 $$;
 
 comment on function _successor is 'Private: returns the latest dead letter or replay that succeeds a job, or null. That job may have ended since.';
+
+create or replace function _suspect_delay(waited interval)
+returns interval
+language sql
+volatile
+return (0.05 + 0.95 * random()) * least(greatest(waited / 4, '1 second'), '5 minutes');
+
+comment on function _suspect_delay is 'Private: returns how long to postpone a suspect that has waited for the given time.';
 
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -3096,6 +3808,36 @@ comment on function _was_claimed is 'Private: returns whether a job is running o
 
 comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
 
+create or replace function _within_lock_share(queue text, n integer, shares integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  share constant integer := greatest(_locks_left() / shares, 1);
+begin
+  if n <= share then
+    return n;
+  end if;
+  perform
+  from queue q
+  where q.name = _within_lock_share.queue collate "C"
+    and q.current
+    and exists (
+      select from lane l
+      where l.id between _first_lane(q.id) and _last_lane(q.id) and l.ordered
+      offset 0);
+  return case when found then share else n end;
+end
+$$;
+
+comment on function _within_lock_share is 'Private: returns n, reduced so that a claim from a queue with groups takes only one of several equal shares of _locks_left.';
+
 create or replace function _worker_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -3187,6 +3929,7 @@ declare
   ordered boolean;
   linked boolean;
   run_time interval;
+  taken integer;
 begin
   select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
     coalesce(q.max_running, q.rate_limit) is not null as limited,
@@ -3217,10 +3960,8 @@ begin
   then
     perform _maintain_queue(target.id);
     clock := _now();
-    -- A schedule may have enqueued the queue's first job with a group.
-    target.waits := target.waits or exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    target.waits := true;
   end if;
 
   if target.waits then
@@ -3230,70 +3971,153 @@ begin
       perform _evaluate_lane_heads(target.id, n);
       run_time := _queue_run_limit(target.id);
     end if;
+    if _max_bytes() is not null then
+      n := _plain_jobs_within_bytes(target.id, n);
+    end if;
   end if;
   if target.limited then
     return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-    return;
   elsif ordered then
     return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-    return;
+  else
+    -- test point: claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        worker = claim.worker,
+        lease_until = least(clock + coalesce(
+          claim.visibility_timeout,
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, clock) end)
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id
+          from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select r.ctid
+          from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null
+            and r.turn is null
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit n
+          for update skip locked
+        ) ready
+        limit case when target.paused then 0 else greatest(n, 0) end
+      ))
+      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(
+          j.max_attempts,
+          case when j.settings = target.version then target.max_attempts
+            else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
+        clock, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select *
+    from claimed c
+    where not _may_be_suspect(c.last_error) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
   end if;
 
-  -- test point: claim update
-  return query
-  with claimed as (
-    update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-      attempt = j.attempt + 1,
-      worker = claim.worker,
-      lease_until = least(clock + coalesce(
-        claim.visibility_timeout,
-        j.visibility_timeout,
-        case when j.settings = target.version then target.visibility_timeout
-          else _version_timeout(j.settings) end),
-        case when _has_side_rows(j) or run_time is not null
-          then _start_deadline(j.id, j.token, run_time, clock) end)
-    where j.ctid = any (array(
-      select ready.ctid
-      from (
-        select distinct l.id
-        from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select r.ctid
-        from job r
-        where r.lane_id = lane.id
-          and r.lane_id > 0
-          and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and r.run_at <= clock
-          -- test point: claim lease check
-          and r.lease_until is null
-          and r.turn is null
-          and (r.expires_at is null or r.expires_at > clock)
-        order by r.run_at, r.id
-        limit n
-        for update skip locked
-      ) ready
-      limit case when target.paused then 0 else greatest(n, 0) end
-    ))
-    returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-      coalesce(
-        j.max_attempts,
-        case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-      _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-      clock, j.last_error, j.parent_id, nullif(j.children, 0)
-  )
-  select *
-  from claimed c
-  where not _may_be_suspect(c.last_error) or c.id <> all ((
-    select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-  order by c.priority desc, c.run_at, c.id;
+  get diagnostics taken = row_count;
+  if taken < n then
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
+    end if;
+  end if;
 end
 $$;
+
+comment on function claim is
+  'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
+  'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
+  'no rows if no job is ready, the queue is paused, or n is null or less than 1. The work of one '
+  'call is limited, so after an empty claim, sleep only for claim_delay_ms. Each claim '
+  'increases the job''s token and attempt. Settle each job with its job_id and token before '
+  'lease_until. One worker label gets only a few of the jobs whose leases keep expiring; claim '
+  'postpones the others. No lease lasts beyond the max_run_time of the job or its queue. '
+  'The queue option group_order can select groups in turn instead of by run time. '
+  'Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups '
+  'or limits.';
+
+create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+  polled record;
+  due timestamptz;
+  remaining numeric;
+  progress text;
+  tended text;
+begin
+  if max_ms is null or max_ms < 1 then
+    raise exception 'max_ms must be at least 1'
+      using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
+  end if;
+  if strpos(queue collate "C", '*') > 0 then
+    for polled in select * from poll_queues(array[queue]) loop
+      begin
+        max_ms := least(max_ms, case
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
+      exception when sqlstate 'JQ001' then
+        null;
+      end;
+    end loop;
+    return max_ms;
+  end if;
+
+  target := _find_queue(queue);
+  progress := _setting_name('progress') || '_' || target.id;
+  tended := _setting_name('tended') || '_' || target.id;
+  if current_setting(tended, true) = '0' then
+    perform set_config(tended, '', false);
+    return 1;
+  end if;
+  due := next_run_at(queue);
+  if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+    due := least(greatest(due, _limited_until(target)), _next_due(target));
+  end if;
+  remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+  if current_setting(progress, true) = 'on' then
+    perform set_config(progress, '', false);
+    remaining := case when remaining <= 0 then 1 else remaining end;
+  end if;
+  return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
+end
+$$;
+
+comment on function claim_delay_ms is
+  'Returns how many milliseconds to sleep after a claim returned no jobs, unless a notification '
+  'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
+  'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
+  'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
+  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
+  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
+  'notification. * in queue stands for any characters; the result is then the shortest delay of '
+  'the matching queues. Errors: JQ001, 22023.';
 
 create or replace function claim_group(
   queue text,
@@ -3310,6 +4134,7 @@ as $$
 declare
   target constant queue := _find_queue(queue);
   linked boolean;
+  taken integer;
 begin
   -- Claims nothing, but checks the arguments.
   perform claim(queue, worker, 0, visibility_timeout);
@@ -3320,7 +4145,8 @@ begin
     end if;
     linked := exists (
       select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+        and _lane_has_side_rows(l));
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
@@ -3332,6 +4158,11 @@ begin
       return query
       select *
       from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
+    end if;
+    get diagnostics taken = row_count;
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
     end if;
   end if;
 end
@@ -4140,6 +4971,163 @@ begin
 end
 $$;
 
+create or replace function settle_and_claim(
+  queues text[],
+  worker text,
+  n integer default 1,
+  job_ids bigint[] default null,
+  tokens bigint[] default null,
+  actions text[] default null,
+  results jsonb[] default null,
+  errors text[] default null,
+  delays interval[] default null,
+  resent boolean[] default null,
+  limits integer[] default null,
+  by_group boolean[] default null,
+  max_bytes bigint default null,
+  visibility_timeout interval default null,
+  error_details jsonb[] default null,
+  keep_dones interval[] default null,
+  options jsonb default '{}'
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  outcomes text[];
+  names text[];
+  listed text;
+  wanted integer;
+  is_pattern boolean;
+  several boolean;
+  size integer;
+  taken integer;
+  max_updates bigint;
+begin
+  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+    if keep_dones is not null then
+      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
+    end if;
+    outcomes := _settle_mixed(
+      job_ids, tokens, actions, results, errors, delays, resent, error_details);
+  elsif job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
+    outcomes := array[ack(job_ids[1], tokens[1])];
+  elsif num_nonnulls(job_ids, tokens) > 0 then
+    outcomes := array(select a.outcome from ack_many(job_ids, tokens) a);
+  end if;
+  ordinal := 0::bigint;
+  foreach outcome in array coalesce(outcomes, '{}') loop
+    ordinal := ordinal + 1;
+    job_id := job_ids[ordinal];
+    return next;
+  end loop;
+
+  if queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
+    and num_nonnulls(limits, by_group, max_bytes) = 0 and options = '{}'
+  then
+    return query
+    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
+    return;
+  end if;
+
+  perform _check_queue_list(queues, limits, by_group), _check_options(options);
+  several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
+  if several then
+    perform set_config(_setting_name('locks_left'), '500', true);
+    max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
+  end if;
+  for i in 1..cardinality(queues) loop
+    wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
+    continue when wanted = 0;
+    if max_bytes is not null and (limits is not null or i = 1) then
+      perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+    end if;
+    is_pattern := strpos(queues[i] collate "C", '*') > 0;
+    names := array[queues[i]];
+    if is_pattern then
+      names := array(
+        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+    end if;
+    foreach listed in array names loop
+      exit when wanted = 0 or _max_bytes() < 0;
+      size := wanted;
+      if several then
+        if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates then
+          perform _record_progress(q.id)
+          from queue q where q.name = listed collate "C" and q.current;
+          continue;
+        end if;
+        if limits is not null and by_group[i] is not true then
+          size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
+        end if;
+      end if;
+      taken := 0;
+      if is_pattern then
+        begin
+          -- test point: claim matched queue
+          return query
+          select 'claimed', i::bigint, c.*
+          from _claim_within_bytes(
+            listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+          get diagnostics taken = row_count;
+        exception when sqlstate 'JQ001' then
+          null;
+        end;
+      else
+        return query
+        select 'claimed', i::bigint, c.*
+        from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
+          max_bytes is not null and limits is null and i < cardinality(queues)) c;
+        get diagnostics taken = row_count;
+      end if;
+      n := n - taken;
+      max_updates := max_updates + taken;
+      wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
+    end loop;
+  end loop;
+  perform set_config(_setting_name('max_bytes'), '', true),
+    set_config(_setting_name('locks_left'), '', true);
+end
+$$;
+
+comment on function settle_and_claim is
+  'Settles jobs and then claims up to n, in one call. actions (ack by default, retry, release or '
+  'dead_letter), results, errors, error_details, delays and resent have one element per job. '
+  'So does keep_dones, which applies to acks as in ack_and_keep. '
+  'error_details appear in job_errors, up to 8 kB each. Each settled job '
+  'returns a row with outcome, job_id and its ordinal in job_ids. The outcome is that of the '
+  'action, or ''acked without result'' if the result was too large to store. Set resent when '
+  'repeating a call whose response was lost: a job that the first call appears to have settled '
+  'then returns the action''s normal outcome. The claimed jobs follow, with outcome ''claimed'', '
+  'their ordinal in queues, and the columns of claim. queues are tried in order, and * in a name '
+  'stands for any characters. A pattern never raises JQ001. limits caps the jobs from each element '
+  'of queues, and by_group takes them as in claim_group. The call ends with the job at which '
+  'payloads and headers exceed about max_bytes. With limits, max_bytes applies to each element. '
+  'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
+  'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
+
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -4295,3 +5283,7 @@ comment on column schedule_owner.schedule is 'Name of the schedule.';
 
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
+
+comment on function _jobs_within_bytes is null;
+
+drop function _jobs_within_bytes;

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..client import AsyncClient, Client
+from ..errors import QueueNotFound
 from ..models import Job
 from ..worker import (
     AbandonLease,
@@ -178,11 +179,22 @@ class InlineWorker:
     def _claim_ready(self) -> ClaimRequest | None:
         """Claim one job from the first queue that has a ready job."""
         for queue in self._queues():
-            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=False)
-            self._round_trip.run([], [request])
+            try:
+                request = self._claim_from(queue)
+            except QueueNotFound:
+                if queue in self.consumers:
+                    raise
+                continue  # It matched a pattern, and was then dropped.
             if request.jobs:
                 return request
         return None
+
+    def _claim_from(self, queue: str) -> ClaimRequest:
+        while True:
+            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=True)
+            self._round_trip.run([], [request])
+            if not request.stopped_early:
+                return request
 
     def _promote(self) -> bool:
         """Promote the scheduled job that is due next, and return whether there was one."""

@@ -113,6 +113,8 @@ begin
       again := _park_group_backlog(target, 1000) or again;
     end if;
     exit when not (short and again and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
     n := n - taken;
     round := round + 1;
   end loop;

@@ -3,6 +3,7 @@
 -- Locks:  as _lock_limit_usage and _claim_grouped.
 -- Raises: as _claim_grouped.
 -- Notes:  One claim per queue proceeds at a time. Concurrent claims return no rows.
+--         A call that already holds many locks takes no more for queues that cannot start a job.
 create or replace function _claim_limited(
   queue text,
   worker text,
@@ -28,6 +29,12 @@ begin
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
+  if _locks_left() < 400 then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
   state := _lock_limit_usage(target);
   n := least(
     n,

@@ -5,9 +5,10 @@
 --         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
 -- Raises: nothing.
 -- Notes:  Filtering after the claim costs other claims nothing, and moves the deferred jobs away
---         from the lane's head. The random delay spreads them out. It grows with the time that they
---         have waited, so that slow jobs cause few deferrals. The later jobs of a group are
---         deferred with its suspect, which preserves their order. pop holds no job and is exempt.
+--         from the lane's head. The later jobs of a group are deferred with its suspect, which
+--         preserves their order. pop holds no job and is exempt.
+--         If any job is released, the setting `held` tells the claim to continue. It is the highest
+--         max_held of the suspects that the worker may not hold.
 create or replace function _defer_suspects(job_ids bigint[], worker text)
 returns bigint[]
 language plpgsql
@@ -75,12 +76,15 @@ begin
       ids := ids || claimed.id;
       tokens := tokens || claimed.token;
       groups := groups || claimed.group_key;
-      delays := delays || coalesce(delays[in_group], (0.05 + 0.95 * random())
-        * least(greatest((clock - claimed.since) / 4, '1 second'), '5 minutes'));
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
     end if;
   end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  perform set_config(_setting_name('held'),
+    case when held is null or held >= max_held then 2147483647 else held end::text, true);
   return array(
-    select r.job_id from release_many(ids, tokens, delays) r
-    where ids is not null and r.outcome = 'released');
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
 end
 $$;

@@ -1,5 +1,5 @@
--- _evaluate_deps: evaluates the prerequisites of jobs and returns how many jobs may run. The others
--- are parked, or cancelled or held according to on_dead.
+-- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
+-- The others are parked, or cancelled or held according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
 -- Raises: nothing.
@@ -21,6 +21,7 @@ declare
   free bigint;
   locked constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
 begin
   perform _park_dependents(locked);
   perform _apply_on_dead(locked);
@@ -33,6 +34,13 @@ begin
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);
   get diagnostics free = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at < 'infinity'
+      and _needs_evaluation(j.linked, j.children));
   return free;
 end
 $$;

@@ -44,6 +44,7 @@ begin
         and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
         and j.run_at <= clock
         and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
       order by j.run_at, j.id
       limit reach
     ) r;

@@ -93,6 +93,7 @@ begin
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       candidates := candidates || _interleave_groups(
         target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
+      perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
       enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
       if enough then

@@ -6,6 +6,7 @@
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
 --         4. For claim_group (`together`), replace the candidates with one batch.
+--         5. Under max_bytes, keep only the first candidates.
 --         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
 --         batch of ungrouped jobs for claim_group is left to the second round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
@@ -46,6 +47,7 @@ begin
   else
     clock := _now();
     front := _scan_candidates(target, n, together, round);
+    perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
@@ -73,6 +75,13 @@ begin
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
   passed := front.passed;
   enough := front.enough;

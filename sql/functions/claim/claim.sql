@@ -1,6 +1,6 @@
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects and _claim_past_suspects.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout; as _claim_grouped.
 -- Notes:  Runs _maintain_queue first, even for a paused queue. Queues with limits continue in
@@ -31,6 +31,7 @@ declare
   ordered boolean;
   linked boolean;
   run_time interval;
+  taken integer;
 begin
   select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
     coalesce(q.max_running, q.rate_limit) is not null as limited,
@@ -61,10 +62,8 @@ begin
   then
     perform _maintain_queue(target.id);
     clock := _now();
-    -- A schedule may have enqueued the queue's first job with a group.
-    target.waits := target.waits or exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered);
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    target.waits := true;
   end if;
 
   if target.waits then
@@ -74,75 +73,85 @@ begin
       perform _evaluate_lane_heads(target.id, n);
       run_time := _queue_run_limit(target.id);
     end if;
+    if _max_bytes() is not null then
+      n := _plain_jobs_within_bytes(target.id, n);
+    end if;
   end if;
   if target.limited then
     return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-    return;
   elsif ordered then
     return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-    return;
+  else
+    -- test point: claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        worker = claim.worker,
+        lease_until = least(clock + coalesce(
+          claim.visibility_timeout,
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, clock) end)
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id
+          from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock
+        cross join lateral (
+          select r.ctid
+          from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null
+            and r.turn is null
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit n
+          for update skip locked
+        ) ready
+        limit case when target.paused then 0 else greatest(n, 0) end
+      ))
+      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
+        coalesce(
+          j.max_attempts,
+          case when j.settings = target.version then target.max_attempts
+            else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
+        clock, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select *
+    from claimed c
+    where not _may_be_suspect(c.last_error) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
   end if;
 
-  -- test point: claim update
-  return query
-  with claimed as (
-    update job j
-    set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-      attempt = j.attempt + 1,
-      worker = claim.worker,
-      lease_until = least(clock + coalesce(
-        claim.visibility_timeout,
-        j.visibility_timeout,
-        case when j.settings = target.version then target.visibility_timeout
-          else _version_timeout(j.settings) end),
-        case when _has_side_rows(j) or run_time is not null
-          then _start_deadline(j.id, j.token, run_time, clock) end)
-    where j.ctid = any (array(
-      select ready.ctid
-      from (
-        select distinct l.id
-        from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select r.ctid
-        from job r
-        where r.lane_id = lane.id
-          and r.lane_id > 0
-          and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and r.run_at <= clock
-          -- test point: claim lease check
-          and r.lease_until is null
-          and r.turn is null
-          and (r.expires_at is null or r.expires_at > clock)
-        order by r.run_at, r.id
-        limit n
-        for update skip locked
-      ) ready
-      limit case when target.paused then 0 else greatest(n, 0) end
-    ))
-    returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-      coalesce(
-        j.max_attempts,
-        case when j.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = j.settings) end),
-      _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-      clock, j.last_error, j.parent_id, nullif(j.children, 0)
-  )
-  select *
-  from claimed c
-  where not _may_be_suspect(c.last_error) or c.id <> all ((
-    select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-  order by c.priority desc, c.run_at, c.id;
+  get diagnostics taken = row_count;
+  if taken < n then
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
+    end if;
+  end if;
 end
 $$;
 
 comment on function claim is
   'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
   'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
-  'no rows if no job is ready, the queue is paused, or n is null or less than 1. Each claim '
+  'no rows if no job is ready, the queue is paused, or n is null or less than 1. The work of one '
+  'call is limited, so after an empty claim, sleep only for claim_delay_ms. Each claim '
   'increases the job''s token and attempt. Settle each job with its job_id and token before '
   'lease_until. One worker label gets only a few of the jobs whose leases keep expiring; claim '
   'postpones the others. No lease lasts beyond the max_run_time of the job or its queue. '

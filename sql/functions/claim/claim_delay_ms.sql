@@ -5,6 +5,8 @@
 -- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
 --         A job can be due although the claim was empty, for example while another transaction
 --         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
+--         It is 1 only once after each claim that made progress, for the same reason. The session
+--         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
 language plpgsql
@@ -13,18 +15,46 @@ security definer
 set search_path from current
 as $$
 declare
-  target constant queue := _find_queue(queue);
-  due timestamptz := next_run_at(queue);
+  target queue;
+  polled record;
+  due timestamptz;
   remaining numeric;
+  progress text;
+  tended text;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
       using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
   end if;
+  if strpos(queue collate "C", '*') > 0 then
+    for polled in select * from poll_queues(array[queue]) loop
+      begin
+        max_ms := least(max_ms, case
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
+      exception when sqlstate 'JQ001' then
+        null;
+      end;
+    end loop;
+    return max_ms;
+  end if;
+
+  target := _find_queue(queue);
+  progress := _setting_name('progress') || '_' || target.id;
+  tended := _setting_name('tended') || '_' || target.id;
+  if current_setting(tended, true) = '0' then
+    perform set_config(tended, '', false);
+    return 1;
+  end if;
+  due := next_run_at(queue);
   if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
     due := least(greatest(due, _limited_until(target)), _next_due(target));
   end if;
   remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+  if current_setting(progress, true) = 'on' then
+    perform set_config(progress, '', false);
+    remaining := case when remaining <= 0 then 1 else remaining end;
+  end if;
   return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
 end
 $$;
@@ -34,5 +64,7 @@ comment on function claim_delay_ms is
   'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
   'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
   'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
-  'blocked. max_ms bounds how late the consumer notices an expired lease or a missed '
-  'notification. Errors: JQ001, 22023.';
+  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
+  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
+  'notification. * in queue stands for any characters; the result is then the shortest delay of '
+  'the matching queues. Errors: JQ001, 22023.';

@@ -20,6 +20,7 @@ as $$
 declare
   target constant queue := _find_queue(queue);
   linked boolean;
+  taken integer;
 begin
   -- Claims nothing, but checks the arguments.
   perform claim(queue, worker, 0, visibility_timeout);
@@ -30,7 +31,8 @@ begin
     end if;
     linked := exists (
       select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id) and _lane_has_side_rows(l));
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+        and _lane_has_side_rows(l));
     if linked then
       perform _evaluate_lane_heads(target.id, n);
     end if;
@@ -42,6 +44,11 @@ begin
       return query
       select *
       from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
+    end if;
+    get diagnostics taken = row_count;
+    if current_setting(_setting_name('held'), true) <> '' then
+      return query
+      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
     end if;
   end if;
 end

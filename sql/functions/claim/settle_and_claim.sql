@@ -1,9 +1,14 @@
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_mixed, then as claim, which skips locked rows.
+-- Locks:  as _settle_mixed, then as claim, which skips locked rows. No further claim starts once
+--         the claims have taken 500 group and limit locks, or have updated 5,000 other jobs.
 -- Raises: as _settle_mixed, claim and claim_group; JQ005 for an unknown option.
 -- Notes:  Plain acks and a single queue skip the checks of the other arguments. The queues of a
---         pattern are tried in random order, which is fair on average and needs no state.
+--         pattern are tried in random order, which is fair on average and needs no state. One that
+--         is dropped meanwhile is skipped; claim raises JQ001 before it returns any row.
+--         With limits, the first elements must not starve the last. Each element then has its own
+--         max_bytes, which workers rely on, and an equal share of the remaining locks.
+--         Maintenance has its own budget, which the claims of one statement share.
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -51,10 +56,13 @@ as $$
 declare
   outcomes text[];
   names text[];
-  name text;
+  listed text;
   wanted integer;
+  is_pattern boolean;
+  several boolean;
   size integer;
   taken integer;
+  max_updates bigint;
 begin
   if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
@@ -83,30 +91,62 @@ begin
   end if;
 
   perform _check_queue_list(queues, limits, by_group), _check_options(options);
+  several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
+  if several then
+    perform set_config(_setting_name('locks_left'), '500', true);
+    max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
+  end if;
   for i in 1..cardinality(queues) loop
     wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
+    continue when wanted = 0;
+    if max_bytes is not null and (limits is not null or i = 1) then
+      perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+    end if;
+    is_pattern := strpos(queues[i] collate "C", '*') > 0;
     names := array[queues[i]];
-    if wanted > 0 and strpos(queues[i] collate "C", '*') > 0 then
+    if is_pattern then
       names := array(
         select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
     end if;
-    foreach name in array names loop
-      exit when wanted = 0;
-      size := case when max_bytes is null or wanted = 1 then wanted
-        else _jobs_within_bytes(name, wanted, max_bytes) end;
-      if by_group[i] then
-        return query
-        select 'claimed', i::bigint, c.*
-        from claim_group(name, worker, size, visibility_timeout) c;
+    foreach listed in array names loop
+      exit when wanted = 0 or _max_bytes() < 0;
+      size := wanted;
+      if several then
+        if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates then
+          perform _record_progress(q.id)
+          from queue q where q.name = listed collate "C" and q.current;
+          continue;
+        end if;
+        if limits is not null and by_group[i] is not true then
+          size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
+        end if;
+      end if;
+      taken := 0;
+      if is_pattern then
+        begin
+          -- test point: claim matched queue
+          return query
+          select 'claimed', i::bigint, c.*
+          from _claim_within_bytes(
+            listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+          get diagnostics taken = row_count;
+        exception when sqlstate 'JQ001' then
+          null;
+        end;
       else
         return query
-        select 'claimed', i::bigint, c.* from claim(name, worker, size, visibility_timeout) c;
+        select 'claimed', i::bigint, c.*
+        from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
+          max_bytes is not null and limits is null and i < cardinality(queues)) c;
+        get diagnostics taken = row_count;
       end if;
-      get diagnostics taken = row_count;
       n := n - taken;
+      max_updates := max_updates + taken;
       wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
     end loop;
   end loop;
+  perform set_config(_setting_name('max_bytes'), '', true),
+    set_config(_setting_name('locks_left'), '', true);
 end
 $$;
 
@@ -120,6 +160,8 @@ comment on function settle_and_claim is
   'repeating a call whose response was lost: a job that the first call appears to have settled '
   'then returns the action''s normal outcome. The claimed jobs follow, with outcome ''claimed'', '
   'their ordinal in queues, and the columns of claim. queues are tried in order, and * in a name '
-  'stands for any characters. limits caps the jobs from each element of queues, and by_group '
-  'takes them as in claim_group. The claim from each queue ends with the job at which payloads '
-  'and headers exceed about max_bytes. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
+  'stands for any characters. A pattern never raises JQ001. limits caps the jobs from each element '
+  'of queues, and by_group takes them as in claim_group. The call ends with the job at which '
+  'payloads and headers exceed about max_bytes. With limits, max_bytes applies to each element. '
+  'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
+  'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';

@@ -89,6 +89,9 @@ begin
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
   end if;
+  if changed then
+    perform _record_progress(target.id);
+  end if;
   return changed;
 end
 $$;

@@ -24,6 +24,10 @@ PREFETCH_BYTES = 4_000_000
 """Bytes of payloads and headers to claim ahead of the handlers."""
 SMALL_CLAIM = 8
 """The number of jobs up to which a claim is not limited by size."""
+CLAIM_AGAIN = 0.001
+"""The `delay` after a claim that stopped at a limit on its work."""
+UNKNOWN_DELAY = 0.05
+"""The `delay` if a job is due but could not be claimed, for example because it is locked."""
 
 # The outcome of a resent call whose first attempt was committed, by verb and response.
 RESENT = {
@@ -56,6 +60,8 @@ class ClaimRequest:
     """The jobs returned by each call of `claim` or `claim_group`."""
     due_in: float | None = None
     """Seconds until the next job is due, if `with_due_time` is set and there is such a job."""
+    delay: float | None = None
+    """The result of `claim_delay_ms` in seconds, if `with_due_time` is set and no job was found."""
     found: list[str] = field(default_factory=list)
     """The queues that `poll_queues` found for the name or pattern."""
     size: int = 0
@@ -78,6 +84,11 @@ class ClaimRequest:
     def jobs(self) -> list[HeldJob]:
         """All claimed jobs."""
         return [job for batch in self.batches for job in batch]
+
+    @property
+    def stopped_early(self) -> bool:
+        """Whether the claim was empty, but the next one may find a job."""
+        return self.delay is not None and self.delay <= CLAIM_AGAIN
 
     @property
     def more(self) -> bool:
@@ -125,6 +136,8 @@ class CombinedCall(ClaimProtocol):
     def run(
         self, call: Call, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest]
     ) -> None:
+        # A queue may have been empty because those before it used up the work of the call.
+        requests = sorted(requests, key=lambda request: not request.was_empty)
         entries = [request for request in requests for _ in range(request.calls)]
         limits = [request.limit for request in entries]
         by_group = [request.consumer.by_group for request in entries]

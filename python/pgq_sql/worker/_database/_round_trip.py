@@ -29,8 +29,9 @@ from ._protocols import ClaimProtocol, ClaimRequest, SeparateCalls, choose_proto
 from ._schedules import declare_schedules
 
 DUE_IN = """\
-select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8
+select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}
 from pg_catalog.string_to_table(%(queues)s::text, ' ') queue"""
+DELAY = "{schema}.claim_delay_ms(queue, 2147483647)::float8 / 1000"
 
 
 class RoundTrip:
@@ -45,7 +46,7 @@ class RoundTrip:
         self._access, self._client, self._database = access, access.client, access.database
         self._progress = ProgressWriter(access)
         self._worker, self._make_job = worker, partial(make_job, _progress=self._progress)
-        self._due_in = self._database.statements.fill(DUE_IN)
+        self._due_in = self._database.statements.fill(DUE_IN.replace("{delay}", "null"))
         self.protocol: ClaimProtocol = SeparateCalls(worker, self._make_job)
         """The protocol that `check` chose. Until then, it is the one that every schema supports."""
 
@@ -66,8 +67,10 @@ class RoundTrip:
             self._progress.flush([one.job for one in settlements], timeout)
         claims = [request for request in requests if request.n]
         if pending or claims:
-            self.protocol.run(partial(self._call, timeout), pending, claims)
-        self._read_due_times([one for one in claims if not one.completed], timeout)
+            # Only the session that claimed knows whether the claim stopped early.
+            with translated(), self._database.borrow() as conn:
+                self.protocol.run(partial(self._call, conn, timeout), pending, claims)
+                self._read_due_times(conn, [one for one in claims if not one.completed], timeout)
         self._poll([request for request in requests if not request.n], timeout)
 
     def check(self, queues: Iterable[str]) -> None:
@@ -76,6 +79,8 @@ class RoundTrip:
             self._reject_router(conn)
             self._client.check(conn=conn)
             self.protocol = choose_protocol(self._access, conn)(self._worker, self._make_job)
+            delay = DELAY if self._access.can_call(conn, "claim_delay_ms") else "null"
+            self._due_in = self._database.statements.fill(DUE_IN.replace("{delay}", delay))
             for name in queues:
                 if is_pattern(name) and not self.protocol.can_poll:
                     raise VersionMismatch(
@@ -110,15 +115,20 @@ class RoundTrip:
             declare_schedules(self._access, conn, queues, options)
 
     @contextmanager
-    def _connection(self, timeout: float = math.inf) -> Iterator[Connection]:
-        with translated(), self._access.borrow(timeout) as conn, read_committed(conn):
+    def _connection(self) -> Iterator[Connection]:
+        with translated(), self._access.borrow() as conn, read_committed(conn):
             yield conn
 
     def _call(
-        self, timeout: float, settlements: Sequence[Settlement], function: str, **arguments: object
+        self,
+        conn: Connection,
+        timeout: float,
+        settlements: Sequence[Settlement],
+        function: str,
+        **arguments: object,
     ) -> psycopg.Cursor[Row]:
         """Call a function in its own transaction, with the ids and tokens of the settlements."""
-        with self._connection(timeout) as conn:
+        with self._access.call_timeout.guard(conn, timeout), read_committed(conn):
             if settlements:
                 ids, tokens = ids_and_tokens([one.job for one in settlements])
                 arguments.update(job_ids=ids, tokens=tokens)
@@ -127,18 +137,21 @@ class RoundTrip:
                 arguments["results"] = [one.result for one in settlements]
             return self._database.execute(conn, function, **arguments)
 
-    def _read_due_times(self, requests: Sequence[ClaimRequest], timeout: float) -> None:
+    def _read_due_times(
+        self, conn: Connection, requests: Sequence[ClaimRequest], timeout: float
+    ) -> None:
         if requests:
             queues = " ".join(request.queue for request in requests)
-            with self._connection(timeout) as conn:
+            with self._access.call_timeout.guard(conn, timeout), read_committed(conn):
                 rows = self._database.run(conn, self._due_in, {"queues": queues}).fetchall()
-            for request, (due_in,) in zip(requests, rows, strict=True):
-                request.due_in, request.completed = due_in, True
+            for request, (due_in, delay) in zip(requests, rows, strict=True):
+                request.due_in, request.delay, request.completed = due_in, delay, True
 
     def _poll(self, requests: Sequence[ClaimRequest], timeout: float) -> None:
         if requests:
             queues = [request.queue for request in requests]
-            rows = self._call(timeout, [], "poll_queues", queues=queues).fetchall()
+            with translated(), self._database.borrow() as conn:
+                rows = self._call(conn, timeout, [], "poll_queues", queues=queues).fetchall()
             for ordinal, queue, due_in in rows:
                 request = requests[ordinal - 1]
                 request.found.append(queue)

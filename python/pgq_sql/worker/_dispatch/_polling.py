@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from .._database._protocols import ClaimRequest
+from .._database._protocols import UNKNOWN_DELAY, ClaimRequest
 from .._handlers._consumers import AnyConsumer, is_pattern
 from .._options import Options
 from .._runtime._outage import jittered
@@ -44,7 +44,7 @@ class QueuePoller:
     """True if a poll has confirmed that no job is due and no notification has arrived since."""
     failure_logged: bool = False
     needs_claim: bool = False
-    """True if `poll_queues` has found work since the last claim."""
+    """True if `poll_queues` has found work since the last claim, or that claim stopped early."""
     early_poll: float = math.inf
     """The time from which the worker may poll this queue early, together with a due queue."""
     _empty_polls: int = 0
@@ -88,7 +88,8 @@ class QueuePoller:
     @property
     def needs_due_time(self) -> bool:
         """Whether the next poll is likely to be empty and should also query `next_run_at`."""
-        return self.empty and not self._notified
+        # A claim that postpones suspects sends a notification itself.
+        return self.empty and (not self._notified or self.needs_claim or self._false_wakeups > 1)
 
     @property
     def quiet(self) -> bool:
@@ -126,6 +127,15 @@ class QueuePoller:
             self._false_wakeups = min(self._false_wakeups + 1, 30)
         if due_in is not None and due_in > 0:
             self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
+
+    def apply_delay(self, request: ClaimRequest) -> None:
+        """Poll earlier than `end_poll` planned, if the server knows when a claim can succeed."""
+        if request.stopped_early:
+            self._empty_polls = self._false_wakeups = 0
+            self.idle = False
+            self.claim_now()
+        elif request.delay is not None and request.delay != UNKNOWN_DELAY:
+            self.next_poll = min(self.next_poll, time.monotonic() + request.delay)
 
     def failed(self) -> None:
         """Record a rejected claim, and postpone the next poll by the full poll interval."""
@@ -215,6 +225,7 @@ class Queues(dict[str, QueuePoller]):
             poller.end_poll(0, more=False, with_due_time=True, due_in=None)
         elif request.n or (request.found and request.due_in != 0):
             poller.end_poll(len(request.jobs), request.more, request.with_due_time, request.due_in)
+            poller.apply_delay(request)
         else:
             poller.claim_now()  # if the queue is missing, the claim reports it
 

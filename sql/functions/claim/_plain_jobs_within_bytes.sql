@@ -1,10 +1,11 @@
--- _jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed max_bytes, or n.
+-- _plain_jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed
+-- _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  This is an estimate, because groups and concurrent claims can change which jobs come
---         next. Releasing the excess after a claim would be exact, but would reorder the queue.
-create or replace function _jobs_within_bytes(queue text, n integer, max_bytes bigint)
+-- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
+--         the excess after a claim would be exact, but would reorder the queue.
+create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
 returns integer
 language plpgsql
 volatile
@@ -16,27 +17,30 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  target constant queue := _find_queue(queue);
+  max_bytes constant bigint := _max_bytes();
 begin
   return coalesce((
     select x.jobs
     from (
       select row_number() over w as jobs, sum(ready.bytes) over w as bytes
       from (
-        select distinct l.id
+        select distinct l.id, bool_or(l.ordered) over () as ordered
         from lane l
-        where l.id between _first_lane(target.id) and _last_lane(target.id)
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
         order by l.id desc
       ) lane
       left join _watermark(lane.id) m on m.head <= clock
       cross join lateral (
-        select _json_bytes(j.payload) + coalesce(_json_bytes(j.headers), 0) as bytes
+        select _payload_bytes(j.payload, j.headers) as bytes
         from job j
         where j.lane_id = lane.id
           and j.lane_id > 0
           and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
           and j.run_at <= clock
           and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
         order by j.run_at, j.id
         limit n
       ) ready

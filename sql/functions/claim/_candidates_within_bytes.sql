@@ -1,0 +1,29 @@
+-- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;

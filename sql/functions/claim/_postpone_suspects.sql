@@ -1,0 +1,94 @@
+-- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
+-- worker may not hold, and returns whether another claim may find a job.
+--
+-- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
+-- Raises: nothing.
+-- Notes:  The worker may hold only suspects whose max_held exceeds `held`. Suspects that precede no
+--         other job stay ready for other workers, unless they fill the scan of 1,000 jobs.
+--         The result is that of a claim and a release. A grouped suspect keeps its slot, so the
+--         later jobs of its group still wait for it.
+create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ready record;
+  scanned integer := 0;
+  others integer := 0;
+  ids bigint[] := array[]::bigint[];
+  groups text[] := array[]::text[];
+  delays interval[] := array[]::interval[];
+  in_front integer;
+  ctids tid[] := array[]::tid[];
+  stamp timestamptz;
+begin
+  for ready in
+    select r.ctid, r.id, r.group_key, s.since
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.ctid, j.id, j.group_key, j.attempt, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+    ) r
+    left join lateral (
+      select i.since
+      from suspect i
+      where i.job_id = r.id
+        and i.attempt = r.attempt + 1
+        and i.max_held <= held
+        and (r.turn is null or r.turn = _turn_holds_slot())
+      offset 0
+    ) s on true
+  loop
+    if ready.since is not null then
+      ctids := ctids || ready.ctid;
+      ids := ids || ready.id;
+      delays := delays || coalesce(
+        case when ready.group_key is not null
+          then delays[array_position(groups, ready.group_key)] end,
+        _suspect_delay(clock - ready.since));
+      groups := groups || ready.group_key;
+    else
+      in_front := cardinality(ids);
+      others := others + case when ready.group_key = any (groups) then 0 else 1 end;
+    end if;
+    scanned := scanned + 1;
+    exit when others >= n or scanned = 1000;
+  end loop;
+  if scanned = 1000 then
+    in_front := cardinality(ids);
+  end if;
+
+  if in_front > 0 then
+    ctids := _try_lock_ready(ctids[:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[:in_front]);
+    update job j
+    set run_at = stamp + delays[array_position(ids, j.id)],
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+    where j.ctid = any (ctids);
+    if found then
+      perform _record_progress(queue_id);
+    end if;
+  end if;
+  return in_front is not null;
+end
+$$;

@@ -1,0 +1,10 @@
+-- _spend_locks: subtracts n from _locks_left, if that is set.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _spend_locks(n integer)
+returns text
+language sql
+volatile
+return case when _locks_left() is not null
+  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
