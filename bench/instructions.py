@@ -1,8 +1,8 @@
 """Compare the instructions that the hot paths execute in the working tree and in a Git revision.
 
 Each schema runs the same prepared statements in `postgres --single` under callgrind, one per
-transaction. The counts do not depend on the load of the machine. The result is the median of a
-call's counts, which leaves out planning and the maintenance that a claim runs once a second.
+transaction. The counts do not depend on the load of the machine. The result is the lowest of a
+call's counts, which leaves out the work that depends on time, such as a claim's maintenance.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
-from statistics import median
 
 from bench.compare import TREE, schema_script
 from bench.harness.server import Server
@@ -58,8 +57,8 @@ def statements() -> Iterator[tuple[str | None, str]]:
     yield None, "select count(*) as unfinished from pgq_sql.jobs where queue <> 'other'"
 
 
-def count(cluster: Cluster, database: str) -> dict[str, float]:
-    """Return the median instructions of each call in a database of a stopped server."""
+def count(cluster: Cluster, database: str) -> dict[str, int]:
+    """Return the fewest instructions of each call in a database of a stopped server."""
     names, script = zip(*statements(), strict=True)
     output = cluster.data / f"{database}.callgrind"
     options = "-q --tool=callgrind --dump-before=ReadyForQuery --combine-dumps=yes --dump-line=no"
@@ -81,7 +80,7 @@ def count(cluster: Cluster, database: str) -> dict[str, float]:
     for name, total in zip(names, totals, strict=True):
         if name:
             counts[name].append(int(total))
-    return {name: median(values) for name, values in counts.items()}
+    return {name: min(values) for name, values in counts.items()}
 
 
 def main() -> None:

@@ -722,7 +722,7 @@ comment on column job_external_id.external_id is 'The producer''s id, 1 to 1000 
 --
 -- PostgreSQL cannot remove a row version before the transaction that deleted it ends, and each new
 -- version of a job checks all earlier ones in job_pkey. Replacing one job for every row of a large
--- statement would therefore take quadratic time. After 100 replacements of a key, _enqueue_job only
+-- statement would therefore take quadratic time. After 100 replacements of a key, _insert_job only
 -- appends the arguments here, and the last call is applied at commit. The transaction has locked
 -- the key and the job by then, so no other transaction can observe the difference.
 --
@@ -783,7 +783,7 @@ execute function _replacement_committed();
 
 comment on function _replacement_committed is 'Applies a deferred replacement at commit. Private.';
 comment on table replacement is
-  'Replacements made by triggers. Appended by _enqueue_job and deleted at commit.';
+  'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
 comment on column replacement.xact is 'The transaction that made the call.';
 comment on column replacement.queue_id is 'Id of the queue.';
 comment on column replacement.key is 'The dedup key.';
@@ -1454,6 +1454,37 @@ comment on column loose_end.dedup_key is 'The key to release, or null.';
 comment on column loose_end.group_key is
   'The group to unpark; null if there is none or it is blocked.';
 comment on column loose_end.awaited is 'Whether the group may have parked jobs.';
+
+-- job_request: one job that a producer asks for.
+--
+-- The fields are the arguments of enqueue after the queue, in the same order. They are as fixed as
+-- those arguments, because a call that overlaps an upgrade builds the row by position.
+create type job_request as (
+  payload jsonb,
+  priority integer,
+  delay interval,
+  run_at timestamptz,
+  max_attempts integer,
+  visibility_timeout interval,
+  expires_in interval,
+  retry_backoff text,
+  retry_factor double precision,
+  retry_delay interval,
+  retry_max_delay interval,
+  retry_jitter numrange,
+  group_key text,
+  dedup_key text,
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  parent_id bigint,
+  depends_on bigint[],
+  on_dead text,
+  headers jsonb,
+  options jsonb
+);
+
+comment on type job_request is 'The arguments of enqueue for one job. Private.';
 
 -- claimed_job: the row type of claim, claim_group and pop.
 create type claimed_job as (
@@ -2846,15 +2877,24 @@ language plpgsql
 stable
 set search_path from current
 as $$
+declare
+  unknown constant jsonb :=
+    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end;
 begin
-  perform _check_options(
-    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end);
-  target.keep_done := nullif(
-    coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  if unknown <> '{}' then
+    perform _check_options(unknown);
+  end if;
+  if options ? 'keep_done' then
+    target.keep_done := nullif(
+      coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  end if;
   if options ? 'max_run_time' then
     perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
   end if;
-  if options - 'keep_done' <> '{}' then
+  -- A valid external id is common enough to skip the statement below.
+  if options - '{keep_done,external_id}'::text[] <> '{}'
+    or not _is_valid_external_id(options -> 'external_id')
+  then
     perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c
@@ -2871,6 +2911,50 @@ end
 $$;
 
 comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
+
+-- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
+--
+-- Locks:  none.
+-- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
+-- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
+--         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
+--         deduplicates against live jobs, short and stately against jobs not yet claimed.
+--         Jobs without a dedup_key share the empty key, which callers cannot pass.
+create or replace function _apply_policy(
+  target queue,
+  dedup_mode text,
+  dedup_for interval,
+  inout dedup_key text,
+  inout group_key text
+)
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if group_key is not null then
+    raise exception 'group_key is not allowed with queue policy "%"', target.policy
+      using errcode = '22023',
+        detail = format('queue "%s"', target.name),
+        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
+  end if;
+  dedup_key := coalesce(dedup_key, '');
+  if _policy_serializes(target.policy) then
+    group_key := dedup_key;
+  end if;
+  if target.policy = 'singleton' then
+    if num_nonnulls(dedup_mode, dedup_for) > 0 then
+      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
+        using errcode = '22023',
+          detail = format('queue "%s"', target.name),
+          hint = 'Omit them, or use the policy stately.';
+    end if;
+    dedup_key := null;
+  end if;
+end
+$$;
+
+comment on function _apply_policy is 'Private: derives the dedup key and group key of a job from its queue''s policy.';
 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
@@ -3008,8 +3092,10 @@ begin
     raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
       using errcode = '22023';
   end if;
-  perform _check_duration('dedup_for', dedup_for);
-  perform _check_duration('dedup_max_wait', dedup_max_wait);
+  if num_nonnulls(dedup_for, dedup_max_wait) > 0 then
+    perform _check_duration('dedup_for', dedup_for),
+      _check_duration('dedup_max_wait', dedup_max_wait);
+  end if;
   if dedup_mode = 'debounce' and dedup_for is null then
     raise exception 'dedup_mode "debounce" requires dedup_for'
       using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';
@@ -3145,7 +3231,7 @@ begin
     expected := case
       when name in ('suspended', 'dedup_aligned') and type <> 'boolean' then 'true or false'
       when name = 'last_error' and type <> 'string' then 'a string'
-      when name = 'external_id' and not (type = 'string' and _is_valid_key(value #>> '{}'))
+      when name = 'external_id' and not _is_valid_external_id(value)
         then 'a string of 1 to 1000 bytes'
       when name = 'attempt' and not _is_number_between(value, 0, 1000000, whole => true)
         then 'an integer from 0 to 1000000'
@@ -3300,14 +3386,18 @@ begin
     raise exception 'max_attempts must be at least 1'
       using errcode = '22023', detail = format('max_attempts = %s', max_attempts);
   end if;
-  perform _check_lease('visibility_timeout', visibility_timeout);
-  perform _check_duration('expires_in', expires_in);
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+  end if;
+  if expires_in is not null then
+    perform _check_duration('expires_in', expires_in);
+  end if;
   if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
     return;
   end if;
-  perform _check_duration('retry_delay', retry_delay);
-  perform _check_duration('retry_max_delay', retry_max_delay);
-  perform _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  perform _check_duration('retry_delay', retry_delay),
+    _check_duration('retry_max_delay', retry_max_delay),
+    _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',
@@ -3326,6 +3416,69 @@ end
 $$;
 
 comment on function _check_run_options is 'Private: validates the lease, expiry and retry options of a job or queue. Null is accepted.';
+
+-- _checked_request: validates the run options, keys and links of a job, and returns the request
+-- with fixed run intervals and with the keys that the queue's policy gives it.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  _check_job and _apply_job_options validate the other fields. A check is called only if it
+--         can fail, because each call costs more than its condition.
+create or replace function _checked_request(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  if r.max_attempts < 1 or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter) > 0
+  then
+    perform _check_run_options(r.max_attempts, r.visibility_timeout, r.expires_in, r.retry_backoff,
+      r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.visibility_timeout := _fixed_interval(r.visibility_timeout);
+    r.expires_in := _fixed_interval(r.expires_in);
+    r.retry_delay := _fixed_interval(r.retry_delay);
+    r.retry_max_delay := _fixed_interval(r.retry_max_delay);
+  end if;
+  if not _is_valid_key(r.dedup_key) or num_nonnulls(r.dedup_mode, r.dedup_for, r.dedup_max_wait) > 0
+  then
+    perform _check_dedup(r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait,
+      timed => num_nonnulls(r.delay, r.run_at) > 0);
+  end if;
+  if not _is_valid_key(r.group_key) then
+    perform _check_group(r.group_key);
+  end if;
+  if num_nonnulls(r.depends_on, r.on_dead) > 0 then
+    perform _check_links(r.depends_on, r.on_dead);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
+    r.dedup_key := keys.dedup_key;
+    r.group_key := keys.group_key;
+  end if;
+  if r.options ?| '{dedup_aligned,dedup_offset}' then
+    perform _check_alignment(r.options, r.dedup_mode, r.dedup_for);
+  end if;
+  return r;
+end
+$$;
+
+comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with fixed run intervals and with the keys that the queue''s policy gives it.';
+
+-- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_key(key text)
+returns boolean
+language sql
+immutable
+return octet_length(key) between 1 and 1000;
+
+comment on function _is_valid_key is 'Private: returns whether a dedup key or group key has 1 to 1000 bytes.';
 
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
 --
@@ -3363,18 +3516,6 @@ return isfinite(run_at) and run_at <= clock + interval '9007199254740 ms';
 
 comment on function _is_valid_run_at is 'Private: returns whether a run time is finite and at most 285 years after `clock`.';
 
--- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_valid_key(key text)
-returns boolean
-language sql
-immutable
-return octet_length(key) between 1 and 1000;
-
-comment on function _is_valid_key is 'Private: returns whether a dedup key or group key has 1 to 1000 bytes.';
-
 -- _job_option_names: returns the keys that the `options` of a job may have.
 --
 -- Locks:  none.
@@ -3388,6 +3529,18 @@ return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_
   max_run_time, suspended}'::text[];
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
+
+-- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_external_id(value jsonb)
+returns boolean
+language sql
+immutable
+return jsonb_typeof(value) = 'string' and _is_valid_key(value #>> '{}');
+
+comment on function _is_valid_external_id is 'Private: returns whether a JSON value is a string of 1 to 1000 bytes.';
 
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
@@ -6794,20 +6947,24 @@ $$;
 
 comment on function _reserve_keys is 'Private: reserves the dedup keys of a batch and returns the holder of each item''s key.';
 
--- _resolve_dedup: decides whether a job with a dedup key is new, a replacement or a duplicate.
--- Returns nulls, the deleted row of the job to replace, or only the holder's id, respectively.
+-- _resolve_key: decides whether a job with a dedup key is new, a replacement or a duplicate.
+-- The outcome is that of enqueue: inserted, replaced or existing.
 --
 -- Locks:  as _reserve_key, _delete_for_replace and _transfer_key.
 -- Raises: as _reserve_key.
--- Notes:  Under the policies short and stately, a key becomes free when its job is first claimed.
+-- Notes:  `replaced` is the deleted row of the job to replace, and `holder` the existing job.
+--         Unless the outcome is existing, the caller inserts a job and calls _assign_key.
+--         Under the policies short and stately, a key becomes free when its job is first claimed.
 --         While a window is open, a claimed job keeps the key under every policy and mode.
-create or replace function _resolve_dedup(
+create or replace function _resolve_key(
   target queue,
   dedup_key text,
   replaces boolean,
-  windowed boolean
+  windowed boolean,
+  out outcome text,
+  out holder bigint,
+  out replaced job
 )
-returns job
 language plpgsql
 volatile
 set search_path from current
@@ -6815,20 +6972,19 @@ as $$
 declare
   frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
   transferred boolean;
-  holder bigint;
-  other job;
 begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
     if not (frees_on_claim and _was_claimed(holder)) then
       if not replaces then
-        other.id := holder;
-        return other;
+        outcome := 'existing';
+        return;
       end if;
-      other := _delete_for_replace(holder);
-      if other.id is not null then
-        return other;
+      replaced := _delete_for_replace(holder);
+      if replaced.id is not null then
+        outcome := 'replaced';
+        return;
       end if;
     end if;
     transferred := _transfer_key(target.id, dedup_key, holder);
@@ -6838,11 +6994,11 @@ begin
       frees_on_claim := false;
     end if;
   end loop;
-  return null;
+  outcome := 'inserted';
 end
 $$;
 
-comment on function _resolve_dedup is 'Private: decides whether a job with a dedup key is new, a replacement or a duplicate. Returns nulls, the deleted row of the job to replace, or only the holder''s id, respectively.';
+comment on function _resolve_key is 'Private: decides whether a job with a dedup key is new, a replacement or a duplicate. The outcome is that of enqueue: inserted, replaced or existing.';
 
 -- _sweep_external_ids: checks up to n external ids, deletes those whose job is no longer stored,
 -- and returns whether more may be due.
@@ -6957,7 +7113,7 @@ $$;
 comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes them, except that a live job keeps a key without a window.';
 
 -- _take_free_key: assigns a free dedup key, without a window, to a new job id and returns the id.
--- Returns null if the key may be held; the caller then uses _resolve_dedup.
+-- Returns null if the key may be held; the caller then uses _resolve_key.
 --
 -- Locks:  the key; waits for another transaction that is taking it.
 -- Raises: 40001 above READ COMMITTED if the key was taken after the snapshot.
@@ -6992,7 +7148,40 @@ begin
 end
 $$;
 
-comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_dedup.';
+comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
+
+-- _take_new_external_id: assigns an external id that has no row to a new job id and returns that
+-- id. Otherwise returns null; the caller then uses _reserve_external_id.
+--
+-- Locks:  the external id; waits for another transaction that is taking it.
+-- Raises: 40001 above READ COMMITTED if the id was taken after the snapshot.
+-- Notes:  The caller must insert a job with that id.
+create or replace function _take_new_external_id(queue_id bigint, external_id text)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  id bigint;
+begin
+  insert into job_external_id as x (queue_id, job_id, number, sweep_at, created_at, external_id)
+  select queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id
+  where not exists (
+    select from job_external_id e
+    where e.external_id = external_id collate "C" and e.queue_id = queue_id)
+  on conflict do nothing
+  returning x.job_id into id;
+  return id;
+end
+$$;
+
+comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _reserve_external_id.';
 
 -- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
 -- if the job or key no longer exists, and null if the key's window is open.
@@ -8354,6 +8543,55 @@ $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
+-- _apply_item: validates an element of the option `items`, and returns the request with the values
+-- that the element overrides.
+--
+-- Locks:  none.
+-- Raises: 22023, JQ005.
+create or replace function _apply_item(r job_request, item jsonb)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  options jsonb;
+begin
+  if jsonb_typeof(item) <> 'object' then
+    raise exception 'an element of items must be a JSON object or null' using errcode = '22023';
+  end if;
+  options := item - '{max_attempts,parent_id,dedup_mode,dedup_for,dedup_max_wait}'::text[];
+  perform _apply_job_options(null, options);
+  r.options := r.options
+    || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
+  if item -> 'max_attempts' <> 'null'
+      and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
+    or item -> 'parent_id' <> 'null'
+      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+  then
+    raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
+  end if;
+  r.max_attempts := coalesce((item ->> 'max_attempts')::numeric::integer, r.max_attempts);
+  r.parent_id := coalesce((item ->> 'parent_id')::numeric::bigint, r.parent_id);
+  if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
+    r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
+    r.dedup_for := coalesce(_duration_option(item, 'dedup_for'), r.dedup_for);
+    r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
+      case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
+  end if;
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.dedup_max_wait) > 0
+    or r.options ?| '{dedup_aligned,dedup_offset}'
+  then
+    perform _check_alignment(r.options, r.dedup_mode, r.dedup_for),
+      _check_dedup(r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait,
+        timed => num_nonnulls(r.delay, r.run_at) > 0);
+  end if;
+  return r;
+end
+$$;
+
+comment on function _apply_item is 'Private: validates an element of the option `items`, and returns the request with the values that the element overrides.';
+
 -- _apply_job_replacement: makes the transaction's deferred call for a job, if there is one.
 --
 -- Locks:  as _apply_replacement.
@@ -8378,54 +8616,10 @@ $$;
 
 comment on function _apply_job_replacement is 'Private: makes the transaction''s deferred call for a job, if there is one.';
 
--- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
---
--- Locks:  none.
--- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
--- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
---         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
---         deduplicates against live jobs, short and stately against jobs not yet claimed.
---         Jobs without a dedup_key share the empty key, which callers cannot pass.
-create or replace function _apply_policy(
-  target queue,
-  dedup_mode text,
-  dedup_for interval,
-  inout dedup_key text,
-  inout group_key text
-)
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if group_key is not null then
-    raise exception 'group_key is not allowed with queue policy "%"', target.policy
-      using errcode = '22023',
-        detail = format('queue "%s"', target.name),
-        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
-  end if;
-  dedup_key := coalesce(dedup_key, '');
-  if _policy_serializes(target.policy) then
-    group_key := dedup_key;
-  end if;
-  if target.policy = 'singleton' then
-    if num_nonnulls(dedup_mode, dedup_for) > 0 then
-      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
-        using errcode = '22023',
-          detail = format('queue "%s"', target.name),
-          hint = 'Omit them, or use the policy stately.';
-    end if;
-    dedup_key := null;
-  end if;
-end
-$$;
-
-comment on function _apply_policy is 'Private: derives the dedup key and group key of a job from its queue''s policy.';
-
 -- _apply_replacement: makes the transaction's deferred call for a key, if there is one.
 --
--- Locks:  as _enqueue_job.
--- Raises: as _enqueue_job.
+-- Locks:  as _insert_job.
+-- Raises: as _insert_job.
 -- Notes:  See table replacement. If the transaction has claimed the job in the meantime, the call
 --         inserts a new job, so its payload is not lost, unless a later call has already done so.
 create or replace function _apply_replacement(queue_id bigint, key text)
@@ -8450,11 +8644,12 @@ begin
   update replacement r set settings = null, job_row = null where r.ctid = latest;
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
-  perform _enqueue_job(
-    target, c.payload, c.priority, c.delay, c.run_at, c.max_attempts, c.visibility_timeout,
-    c.expires_in, c.retry_backoff, c.retry_factor, c.retry_delay, c.retry_max_delay,
-    c.retry_jitter, c.group_key, c.key, c.dedup_mode, c.dedup_for, c.dedup_max_wait,
-    on_dead => c.on_dead, headers => c.headers)
+  -- A call that began under release 0002 has stored its intervals as they were given.
+  perform _insert_job(target, row(
+    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
+    _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
+    _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
+    c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
     and not exists (select from _key_row(c.queue_id, c.key) k where k.job_id not in (0, c.job_id));
 end
@@ -8462,82 +8657,66 @@ $$;
 
 comment on function _apply_replacement is 'Private: makes the transaction''s deferred call for a key, if there is one.';
 
--- _batch_items: validates the option `items` of enqueue_many, and returns the arguments of enqueue
--- that can differ between its jobs. The other arguments here are the batch's defaults.
+-- _batch_requests: returns the request for each job of enqueue_many. `shared` has the scalar
+-- arguments, and `items` is the option of that name or null.
 --
 -- Locks:  none.
--- Raises: 22023, JQ005; DETAIL names the item.
--- Notes:  An item without a dedup key ignores the dedup options of the batch.
-create or replace function _batch_items(
+-- Raises: 22023, JQ005 for an invalid item; DETAIL names it.
+-- Notes:  A job without a dedup key ignores the dedup options of the batch.
+create or replace function _batch_requests(
+  shared job_request,
   items jsonb,
-  size integer,
-  dedup_keys text[],
+  payloads jsonb[],
+  priorities integer[],
   delays interval[],
   run_ats timestamptz[],
-  default_mode text,
-  default_for interval,
-  default_max_wait interval,
-  default_options jsonb
+  headers jsonb[],
+  group_keys text[],
+  dedup_keys text[]
 )
-returns table (
-  max_attempts integer, parent_id bigint, dedup_mode text, dedup_for interval,
-  dedup_max_wait interval, options jsonb
-)
+returns job_request[]
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
+  requests job_request[] := array[]::job_request[];
+  request job_request;
   item jsonb;
   place integer := 0;
   detail text;
   hint text;
 begin
-  if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> size else true end)
+  if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
+    else items is not null end)
   then
     raise exception 'items must be an array with one element per payload' using errcode = '22023';
   end if;
   begin
-    for item in select coalesce(nullif(e, 'null'), '{}') from jsonb_array_elements(items) e loop
+    for item in
+      select e.value
+      from rows from (generate_series(1, cardinality(payloads)), jsonb_array_elements(items))
+        e (ordinal, value)
+    loop
       place := place + 1;
-      if jsonb_typeof(item) <> 'object' then
-        raise exception 'an element of items must be a JSON object or null' using errcode = '22023';
+      request := shared;
+      request.payload := payloads[place];
+      request.priority := priorities[place];
+      request.delay := delays[place];
+      request.run_at := run_ats[place];
+      request.headers := headers[place];
+      request.group_key := group_keys[place];
+      request.dedup_key := dedup_keys[place];
+      if request.dedup_key is null then
+        request.dedup_mode := null;
+        request.dedup_for := null;
+        request.dedup_max_wait := null;
+        request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
       end if;
-      options := item - '{max_attempts,parent_id,dedup_mode,dedup_for,dedup_max_wait}'::text[];
-      perform _apply_job_options(null, options);
-      options := options - array(select o.key from jsonb_each(options) o where o.value = 'null');
-      if item -> 'max_attempts' <> 'null'
-          and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
-        or item -> 'parent_id' <> 'null'
-          and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
-      then
-        raise exception 'max_attempts and parent_id must be positive integers'
-          using errcode = '22023';
+      if item is not null then
+        request := _apply_item(request, coalesce(nullif(item, 'null'), '{}'));
       end if;
-      max_attempts := (item ->> 'max_attempts')::numeric::integer;
-      parent_id := (item ->> 'parent_id')::numeric::bigint;
-      dedup_mode := item ->> 'dedup_mode';
-      dedup_for := case when item ? 'dedup_for' then _duration_option(item, 'dedup_for') end;
-      dedup_max_wait := case when item ? 'dedup_max_wait'
-        then _duration_option(item, 'dedup_max_wait') end;
-      if dedup_keys[place] is null then
-        options := default_options - '{dedup_aligned,dedup_offset}'::text[] || options;
-      else
-        options := default_options || options;
-        dedup_mode := coalesce(dedup_mode, default_mode);
-        dedup_for := coalesce(dedup_for, default_for);
-        if coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then
-          dedup_max_wait := coalesce(dedup_max_wait, default_max_wait);
-        end if;
-      end if;
-      if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) > 0
-        or options ?| '{dedup_aligned,dedup_offset}'
-      then
-        perform _check_alignment(options, dedup_mode, dedup_for),
-          _check_dedup(dedup_keys[place], dedup_mode, dedup_for, dedup_max_wait,
-            timed => num_nonnulls(delays[place], run_ats[place]) > 0);
-      end if;
-      return next;
+      requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
@@ -8546,45 +8725,48 @@ begin
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;
+  return requests;
 end
 $$;
 
-comment on function _batch_items is 'Private: validates the option `items` of enqueue_many, and returns the arguments of enqueue that can differ between its jobs. The other arguments here are the batch''s defaults.';
+comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
 
--- _enqueue_items: implements enqueue_many with the option `items`, by one enqueue per job. keys are
--- the dedup keys after the queue's policy.
+-- _call_enqueue: calls enqueue with the fields of a request.
 --
--- Locks:  external ids and then dedup keys, each in sorted order; parents and then the jobs to
---         replace, each in id order.
--- Raises: as _batch_items and enqueue.
--- Notes:  An item whose external id is taken, also by an earlier item, reserves no dedup key.
-create or replace function _enqueue_items(
-  target queue,
-  items jsonb,
-  keys text[],
-  payloads jsonb[],
-  priorities integer[],
-  delays interval[],
-  run_ats timestamptz[],
-  headers jsonb[],
-  max_attempts integer,
-  visibility_timeout interval,
-  expires_in interval,
-  retry_backoff text,
-  retry_factor double precision,
-  retry_delay interval,
-  retry_max_delay interval,
-  retry_jitter numrange,
-  group_keys text[],
-  dedup_keys text[],
-  dedup_mode text,
-  dedup_for interval,
-  dedup_max_wait interval,
-  parent_id bigint,
-  depends_on bigint[],
-  on_dead text,
-  options jsonb
+-- Locks:  as enqueue.
+-- Raises: as enqueue.
+create or replace function _call_enqueue(
+  queue text,
+  r job_request,
+  out job_id bigint,
+  out outcome text
 )
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  result constant record := enqueue(
+    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
+    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
+    r.depends_on, r.on_dead, r.headers, r.options);
+begin
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
+
+-- _enqueue_each: enqueues the jobs of a batch one by one, after it has taken their locks in order.
+-- keys are the dedup keys after the queue's policy.
+--
+-- Locks:  external ids and then dedup keys, each in sorted order; parents, if there are several,
+--         and then the jobs to replace, each in id order.
+-- Raises: as enqueue.
+-- Notes:  A job whose external id is taken, also by an earlier job, reserves no dedup key.
+create or replace function _enqueue_each(target queue, requests job_request[], keys text[])
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
 volatile
@@ -8596,14 +8778,10 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  size constant integer := cardinality(payloads);
-  attempts integer[];
+  size constant integer := cardinality(requests);
   parents bigint[];
-  modes text[];
-  windows interval[];
-  max_waits interval[];
-  item_options jsonb[];
   replacing boolean;
+  windowed boolean;
   wanted_keys text[] := coalesce(keys, array_fill(null::text, array[size]));
   ids bigint[] := array_fill(null::bigint, array[size]);
   outcomes text[] := array_fill('existing'::text, array[size]);
@@ -8615,18 +8793,17 @@ declare
   holder bigint;
   result record;
 begin
-  select array_agg(coalesce(b.max_attempts, max_attempts)),
-    array_agg(coalesce(b.parent_id, parent_id)), array_agg(b.dedup_mode), array_agg(b.dedup_for),
-    array_agg(b.dedup_max_wait), array_agg(b.options),
-    bool_or(b.dedup_mode <> 'ignore') is true or _policy_frees_key_on_claim(target.policy)
-  into attempts, parents, modes, windows, max_waits, item_options, replacing
-  from _batch_items(
-    items, size, dedup_keys, delays, run_ats, dedup_mode, dedup_for, dedup_max_wait, options) b;
+  select array_agg(distinct r.parent_id) filter (where r.parent_id is not null),
+    bool_or(r.dedup_mode <> 'ignore') is true or _policy_frees_key_on_claim(target.policy),
+    bool_and(r.dedup_for is not null and r.dedup_mode is distinct from 'debounce')
+      filter (where r.dedup_key is not null) is true
+  into parents, replacing, windowed
+  from unnest(requests) r;
 
   for external_id, i in
-    select (u.value ->> 'external_id') collate "C", u.place::integer
-    from unnest(item_options) with ordinality u (value, place)
-    where u.value ->> 'external_id' is not null
+    select (r.options ->> 'external_id') collate "C", r.ordinality::integer
+    from unnest(requests) with ordinality r
+    where r.options ->> 'external_id' is not null
     order by 1, 2
   loop
     ids[i] := _reserve_external_id(target.id, external_id);
@@ -8637,19 +8814,20 @@ begin
   end loop;
 
   select array_agg(k.item::integer), array_agg(k.holder) into places, holders
-  from _reserve_keys(target.id, wanted_keys, replacing, windowed => false) k;
-  perform from job j where j.id = any (parents) order by j.id for key share;
+  from _reserve_keys(target.id, wanted_keys, replacing, windowed) k;
+  if cardinality(parents) > 1 then
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
 
   for i, holder in select * from unnest(places, holders) loop
+    external_id := (requests[i]).options ->> 'external_id';
     if holder is not null and not replacing then
       ids[i] := holder;
-      perform _assign_external_id(target.id, item_options[i] ->> 'external_id', holder);
+      if external_id is not null then
+        perform _assign_external_id(target.id, external_id, holder);
+      end if;
     elsif ids[i] is null then
-      result := enqueue(
-        target.name, payloads[i], priorities[i], delays[i], run_ats[i], attempts[i],
-        visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-        retry_jitter, group_keys[i], dedup_keys[i], modes[i], windows[i], max_waits[i], parents[i],
-        depends_on, on_dead, headers[i], item_options[i]);
+      result := _call_enqueue(target.name, requests[i]);
       ids[i] := result.job_id;
       outcomes[i] := result.outcome;
     end if;
@@ -8658,176 +8836,10 @@ begin
 end
 $$;
 
-comment on function _enqueue_items is 'Private: implements enqueue_many with the option `items`, by one enqueue per job. keys are the dedup keys after the queue''s policy.';
+comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
 
--- _enqueue_job: inserts, replaces or deduplicates one job. The caller has validated the arguments
--- and applied the queue's policy and _apply_job_options.
---
--- Locks:  as _register_producer, _resolve_dedup and _link_new_jobs.
--- Raises: as _resolve_dedup and _link_new_jobs.
--- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
---         it has expired or gets a run time or another priority. If that position is in the past,
---         expires_in counts from now.
---         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
---         window; see table dedup.
---         Repeated replacements from a trigger are deferred; see table replacement. A call can
---         inherit the run time of the previous one, so only a call with the same `timing`
---         supersedes it. Calls with links can fail, and windows can end, so neither is deferred.
-create or replace function _enqueue_job(
-  target queue,
-  payload jsonb,
-  priority integer default 0,
-  delay interval default null,
-  run_at timestamptz default null,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  expires_in interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  group_key text default null,
-  dedup_key text default null,
-  dedup_mode text default null,
-  dedup_for interval default null,
-  dedup_max_wait interval default null,
-  parent_id bigint default null,
-  depends_on bigint[] default null,
-  on_dead text default null,
-  headers jsonb default null,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  window_for constant interval := case when dedup_mode = 'debounce' then null else dedup_for end;
-  timing text;
-  previous record;
-  taken_id bigint;
-  lane bigint;
-  clock timestamptz;
-  since timestamptz;
-  replaced job;
-  waited boolean;
-  suspended boolean;
-begin
-  if dedup_mode <> 'ignore' then
-    if pg_trigger_depth() > 0 and num_nonnulls(parent_id, depends_on, window_for) = 0 then
-      timing := case when dedup_mode = 'debounce' then 'debounce'
-        when num_nonnulls(delay, run_at) > 0 then 'explicit' else 'priority ' || priority end
-        || coalesce(' keep ' || target.keep_done, '');
-    end if;
-    previous := _last_replacement(target.id, dedup_key);
-    if previous.calls >= 100 and previous.timing = timing then
-      job_id := previous.job_id;
-      outcome := 'replaced';
-      insert into replacement (
-        queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
-        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
-        headers, keep_done)
-      values (
-        target.id, dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
-        target.version, payload, priority, delay, run_at, max_attempts, visibility_timeout,
-        expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
-        group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead, headers, target.keep_done);
-      return;
-    elsif previous.deferred then
-      perform _apply_replacement(target.id, dedup_key);
-    end if;
-  end if;
-
-  outcome := 'inserted';
-  if dedup_key is not null and window_for is null then
-    taken_id := _take_free_key(target.id, dedup_key);
-  end if;
-  if dedup_key is not null and taken_id is null then
-    replaced := _resolve_dedup(target, dedup_key, coalesce(dedup_mode <> 'ignore', false),
-      windowed => window_for is not null);
-    if replaced.id is not null and replaced.lane_id is null then
-      job_id := replaced.id;
-      outcome := 'existing';
-      return;
-    elsif replaced.id is not null then
-      outcome := 'replaced';
-      -- The earlier producer may be waiting for the result, so the job's own retention stays.
-      if replaced.keep_done > coalesce(target.keep_done, '0') then
-        target.keep_done := coalesce(
-          nullif(replaced.keep_done,
-            (select q.keep_done from queue q where q.version = replaced.settings)),
-          target.keep_done);
-      end if;
-    end if;
-  end if;
-
-  lane := _lane_id(target.id, priority);
-  clock := _register_producer(lane);
-  if priority <> 0 or group_key is not null then
-    perform _add_lane(lane, ordered => group_key is not null);
-  end if;
-  -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
-  -- that is not behind the watermark.
-  waited := coalesce(replaced.turn <> _turn_queued(), false);
-  suspended := coalesce(replaced.run_at = 'infinity', false) and not waited;
-  since := case
-    when dedup_mode = 'debounce' and replaced.attempt = 0 then replaced.enqueued_at else clock
-  end;
-  run_at := case
-    when delay is not null then clock + _fixed_interval(delay)
-    when dedup_mode = 'debounce' then _debounce_run_at(
-      clock, _fixed_interval(dedup_for), since + _fixed_interval(dedup_max_wait),
-      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end)
-    when run_at is null and replaced.lane_id = lane and (replaced.expires_at <= clock) is not true
-      then coalesce(replaced.resume_at, replaced.run_at)
-    else greatest(clock, run_at)
-  end;
-  insert into job (
-    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
-    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-    case when suspended or waited and group_key is not null then run_at end,
-    since, target.version,
-    case when group_key is null then null when waited then _turn_unparked() else _turn_queued() end,
-    coalesce(replaced.token, 0),
-    greatest(run_at, clock) + coalesce(_fixed_interval(expires_in), target.expires_in),
-    _fixed_interval(expires_in), target.keep_done, dedup_key, group_key, max_attempts,
-    _fixed_interval(visibility_timeout), retry_backoff, retry_factor, _fixed_interval(retry_delay),
-    _fixed_interval(retry_max_delay), retry_jitter, headers, payload
-  )
-  returning id into job_id;
-  if dedup_key is not null and taken_id is null then
-    perform _assign_key(target.id, dedup_key, job_id, since, window_for);
-  end if;
-  if num_nonnulls(replaced.linked, replaced.parent_id, parent_id, depends_on, on_dead) > 0 then
-    perform _apply_job_replacement(parent_id) where parent_id is not null;
-    perform _link_new_jobs(array[job_id], parent_id, depends_on, on_dead, replaced);
-  end if;
-  if replaced.awaited then
-    perform _unpark_group_jobs(array[
-      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-  end if;
-  if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
-  end if;
-  if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(target.id);
-  end if;
-end
-$$;
-
-comment on function _enqueue_job is 'Private: inserts, replaces or deduplicates one job. The caller has validated the arguments and applied the queue''s policy and _apply_job_options.';
-
--- _insert_jobs: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- _insert_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- `shared` has the run options of all jobs.
 --
 -- Locks:  as _register_producer, for each priority.
 -- Raises: as _check_jobs.
@@ -8835,22 +8847,15 @@ comment on function _enqueue_job is 'Private: inserts, replaces or deduplicates 
 --         priorities. The insert skips invalid items; _check_jobs then raises the error for the
 --         first one, which rolls back the rest.
 --         unnest is in the select list because in FROM it would copy each array to a tuple store.
-create or replace function _insert_jobs(
+create or replace function _insert_batch(
   target queue,
+  shared job_request,
   payloads jsonb[],
-  priorities integer[] default null,
-  delays interval[] default null,
-  run_ats timestamptz[] default null,
-  headers jsonb[] default null,
-  group_keys text[] default null,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  expires_in interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
 )
 returns bigint[]
 language plpgsql
@@ -8876,11 +8881,13 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
-  if num_nonnulls(visibility_timeout, expires_in, retry_delay, retry_max_delay) > 0 then
-    visibility_timeout := _fixed_interval(visibility_timeout);
-    expires_in := _fixed_interval(expires_in);
-    retry_delay := _fixed_interval(retry_delay);
-    retry_max_delay := _fixed_interval(retry_max_delay);
+  if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
+    shared.retry_max_delay) > 0
+  then
+    shared.visibility_timeout := _fixed_interval(shared.visibility_timeout);
+    shared.expires_in := _fixed_interval(shared.expires_in);
+    shared.retry_delay := _fixed_interval(shared.retry_delay);
+    shared.retry_max_delay := _fixed_interval(shared.retry_max_delay);
   end if;
 
   with inserted as (
@@ -8891,9 +8898,10 @@ begin
     )
     select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in), expires_in,
-      target.keep_done, u.group_key, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-      retry_delay, retry_max_delay, retry_jitter, u.headers, u.payload
+      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
+      shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
+      shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats)
@@ -8913,43 +8921,231 @@ begin
 end
 $$;
 
-comment on function _insert_jobs is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids.';
+comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
 
--- _outbox_arguments: splits the options of enqueue_outbox into arguments and options of enqueue.
+-- _insert_job: inserts, replaces or deduplicates one job. The caller has applied _check_job,
+-- _apply_job_options and _checked_request. The field `options` is ignored.
+--
+-- Locks:  as _register_producer, _resolve_key and _link_new_jobs.
+-- Raises: as _resolve_key and _link_new_jobs.
+-- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
+--         it has expired or gets a run time or another priority. If that position is in the past,
+--         expires_in counts from now.
+--         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
+--         window; see table dedup.
+--         Repeated replacements from a trigger are deferred; see table replacement. A call can
+--         inherit the run time of the previous one, so only a call with the same `timing`
+--         supersedes it. Calls with links can fail, and windows can end, so neither is deferred.
+create or replace function _insert_job(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for interval;
+  timing text;
+  previous record;
+  resolved record;
+  taken_id bigint;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  run_at timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if r.dedup_key is not null then
+    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
+    if r.dedup_mode <> 'ignore' then
+      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
+        timing := case when r.dedup_mode = 'debounce' then 'debounce'
+          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
+          end || coalesce(' keep ' || target.keep_done, '');
+      end if;
+      previous := _last_replacement(target.id, r.dedup_key);
+      if previous.calls >= 100 and previous.timing = timing then
+        job_id := previous.job_id;
+        outcome := 'replaced';
+        insert into replacement (
+          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+          headers, keep_done)
+        values (
+          target.id, r.dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
+          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+        return;
+      elsif previous.deferred then
+        perform _apply_replacement(target.id, r.dedup_key);
+      end if;
+    end if;
+
+    if window_for is null then
+      taken_id := _take_free_key(target.id, r.dedup_key);
+    end if;
+    if taken_id is null then
+      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
+        windowed => window_for is not null);
+      outcome := resolved.outcome;
+      if outcome = 'existing' then
+        job_id := resolved.holder;
+        return;
+      end if;
+      replaced := resolved.replaced;
+      -- The earlier producer may be waiting for the result, so the job's own retention stays.
+      if replaced.keep_done > coalesce(target.keep_done, '0') then
+        target.keep_done := coalesce(
+          nullif(replaced.keep_done,
+            (select q.keep_done from queue q where q.version = replaced.settings)),
+          target.keep_done);
+      end if;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  since := clock;
+  if outcome = 'replaced' then
+    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+    -- that is not behind the watermark.
+    waited := replaced.turn <> _turn_queued();
+    suspended := replaced.run_at = 'infinity' and waited is not true;
+    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
+      since := replaced.enqueued_at;
+    end if;
+  end if;
+  if r.dedup_mode = 'debounce' then
+    run_at := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
+  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
+    and (replaced.expires_at <= clock) is not true
+  then
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
+  else
+    run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and r.group_key is not null then run_at end,
+    since, target.version,
+    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
+    end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
+    r.payload
+  )
+  returning id into job_id;
+  if r.dedup_key is not null and taken_id is null then
+    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
+    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if timing is not null and outcome = 'replaced' then
+    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
+  end if;
+  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options and _checked_request. The field `options` is ignored.';
+
+-- _insert_job_with_options: calls _insert_job unless the job's external id is taken, and stores the
+-- options of the request.
+--
+-- Locks:  as _reserve_external_id, then as _insert_job.
+-- Raises: as _reserve_external_id and _insert_job.
+create or replace function _insert_job_with_options(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := request.options ->> 'external_id';
+  result record;
+begin
+  if external_id is not null then
+    job_id := _reserve_external_id(target.id, external_id);
+    outcome := 'existing';
+    if job_id is not null then
+      return;
+    end if;
+  end if;
+  result := _insert_job(target, request);
+  job_id := result.job_id;
+  outcome := result.outcome;
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
+    perform _store_job_options(array[job_id], request.options);
+    if request.options -> 'dedup_aligned' = 'true' then
+      perform _align_window(job_id, _fixed_interval(request.dedup_for),
+        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
+    end if;
+  end if;
+end
+$$;
+
+comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+
+-- _outbox_request: returns the request that the arguments of enqueue_outbox describe.
 --
 -- Locks:  none.
 -- Raises: 22023 for a link or a value of the wrong type.
-create or replace function _outbox_arguments(
-  options jsonb,
-  out priority integer,
-  out delay interval,
-  out run_at timestamptz,
-  out max_attempts integer,
-  out visibility_timeout interval,
-  out expires_in interval,
-  out retry_backoff text,
-  out retry_factor double precision,
-  out retry_delay interval,
-  out retry_max_delay interval,
-  out retry_jitter numrange,
-  out group_key text,
-  out dedup_key text,
-  out dedup_mode text,
-  out dedup_for interval,
-  out dedup_max_wait interval,
-  out rest jsonb
-)
+create or replace function _outbox_request(payload jsonb, headers jsonb, options jsonb)
+returns job_request
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
+  r job_request;
   key text;
   value text;
 begin
-  rest := '{}';
+  r.payload := payload;
+  r.headers := headers;
+  r.options := '{}';
   if options = '{}' then
-    return;
+    return r;
   elsif jsonb_typeof(options) <> 'object' then
     raise exception 'options must be a JSON object' using errcode = '22023';
   elsif options ?| '{parent_id,depends_on,on_dead}' then
@@ -8959,37 +9155,38 @@ begin
   begin
     for key, value in select * from jsonb_each_text(options) loop
       case key
-        when 'priority' then priority := value::integer;
-        when 'delay' then delay := _duration_option(options, key);
-        when 'run_at' then run_at := value::timestamptz;
-        when 'max_attempts' then max_attempts := value::integer;
-        when 'visibility_timeout' then visibility_timeout := _duration_option(options, key);
-        when 'expires_in' then expires_in := _duration_option(options, key);
-        when 'retry_backoff' then retry_backoff := value;
-        when 'retry_factor' then retry_factor := value::double precision;
-        when 'retry_delay' then retry_delay := _duration_option(options, key);
-        when 'retry_max_delay' then retry_max_delay := _duration_option(options, key);
-        when 'retry_jitter' then retry_jitter := value::numrange;
-        when 'group_key' then group_key := value;
-        when 'dedup_key' then dedup_key := value;
-        when 'dedup_mode' then dedup_mode := value;
-        when 'dedup_for' then dedup_for := _duration_option(options, key);
-        when 'dedup_max_wait' then dedup_max_wait := _duration_option(options, key);
-        else rest := rest || jsonb_build_object(key, options -> key);
+        when 'priority' then r.priority := value::integer;
+        when 'delay' then r.delay := _duration_option(options, key);
+        when 'run_at' then r.run_at := value::timestamptz;
+        when 'max_attempts' then r.max_attempts := value::integer;
+        when 'visibility_timeout' then r.visibility_timeout := _duration_option(options, key);
+        when 'expires_in' then r.expires_in := _duration_option(options, key);
+        when 'retry_backoff' then r.retry_backoff := value;
+        when 'retry_factor' then r.retry_factor := value::double precision;
+        when 'retry_delay' then r.retry_delay := _duration_option(options, key);
+        when 'retry_max_delay' then r.retry_max_delay := _duration_option(options, key);
+        when 'retry_jitter' then r.retry_jitter := value::numrange;
+        when 'group_key' then r.group_key := value;
+        when 'dedup_key' then r.dedup_key := value;
+        when 'dedup_mode' then r.dedup_mode := value;
+        when 'dedup_for' then r.dedup_for := _duration_option(options, key);
+        when 'dedup_max_wait' then r.dedup_max_wait := _duration_option(options, key);
+        else r.options := r.options || jsonb_build_object(key, options -> key);
       end case;
     end loop;
   exception when data_exception then
     raise exception 'invalid option %', key using errcode = '22023', detail = left(sqlerrm, 200);
   end;
+  return r;
 end
 $$;
 
-comment on function _outbox_arguments is 'Private: splits the options of enqueue_outbox into arguments and options of enqueue.';
+comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
 --
--- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_items.
+-- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_each.
 -- Raises: as _reserve_external_id and _reserve_keys.
 -- Notes:  The caller must pass every message to enqueue, which also rejects the invalid keys that
 --         are skipped here. A message whose external id is taken reserves no dedup key.
@@ -9151,7 +9348,6 @@ declare
   kept_until timestamptz;
   messages jsonb[];
   message jsonb;
-  a record;
 begin
   perform _check_duration('dedup_for', dedup_for);
   if dedup_for = '0' then
@@ -9180,12 +9376,8 @@ begin
   where u.place = any (array(select g.place from given g join received r on r.key = g.key));
   perform _reserve_outbox_keys(target, messages);
   foreach message in array messages loop
-    a := _outbox_arguments(message -> 'options');
-    perform enqueue(
-      queue, message -> 'payload', a.priority, a.delay, a.run_at, a.max_attempts,
-      a.visibility_timeout, a.expires_in, a.retry_backoff, a.retry_factor, a.retry_delay,
-      a.retry_max_delay, a.retry_jitter, a.group_key, a.dedup_key, a.dedup_mode, a.dedup_for,
-      a.dedup_max_wait, headers => nullif(message -> 'headers', 'null'), options => a.rest);
+    perform _call_enqueue(queue, _outbox_request(
+      message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;
 end
@@ -9199,15 +9391,14 @@ comment on function deliver_outbox is
 
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _reserve_external_id, then as _enqueue_job.
+-- Locks:  as _insert_job_with_options.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
 -- Notes:  PL/pgSQL initializes each expression that it reaches again in every transaction, and a
 --         PERFORM costs several times as much. An argument is therefore examined only if it was
 --         given, and _check_job is called only to raise the error.
---         _enqueue_job inserts the jobs that involve other jobs: those with a group, a link,
---         a dedup window or a key that is held, and replacements. It also inserts those with an
---         option other than keep_done.
+--         The plain insert here stores a job that involves no other job, with at most a free dedup
+--         key or a new external id. _insert_job is the general insert.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -9244,8 +9435,8 @@ as $$
 declare
   target queue;
   valid boolean; -- False if an optional argument is invalid, otherwise true or null.
-  alone boolean;
-  stores boolean; -- True if there are options for _store_job_options.
+  request job_request; -- Stays null for a job without further arguments.
+  plain boolean;
   lane bigint;
   clock timestamptz;
   result record;
@@ -9274,71 +9465,40 @@ begin
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
       dedup_max_wait, parent_id, depends_on, on_dead) > 0
   then
-    if max_attempts < 1 or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor,
-      retry_delay, retry_max_delay, retry_jitter) > 0
-    then
-      perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-        retry_factor, retry_delay, retry_max_delay, retry_jitter);
-      visibility_timeout := _fixed_interval(visibility_timeout);
-      expires_in := _fixed_interval(expires_in);
-      retry_delay := _fixed_interval(retry_delay);
-      retry_max_delay := _fixed_interval(retry_max_delay);
-    end if;
-    if not _is_valid_key(dedup_key) or num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) > 0 then
-      perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-        timed => num_nonnulls(delay, run_at) > 0);
-    end if;
-    if not _is_valid_key(group_key) then
-      perform _check_group(group_key);
-    end if;
-    if num_nonnulls(depends_on, on_dead) > 0 then
-      perform _check_links(depends_on, on_dead);
-    end if;
+    request := row(
+      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
+      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
     if options <> '{}' then
       target := _apply_job_options(target, options);
-      stores := options - 'keep_done' <> '{}';
+      plain := options - '{keep_done,external_id}'::text[] = '{}';
     end if;
-    if target.policy <> 'standard' then
-      select * into dedup_key, group_key
-      from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+    if target.policy <> 'standard'
+      or not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
+        on_dead) > 0
+    then
+      request := _checked_request(target, request);
     end if;
-    alone := num_nonnulls(group_key, dedup_for, parent_id, depends_on, on_dead) = 0
-      and dedup_mode is distinct from 'replace' and stores is not true;
-    if alone and dedup_key is not null then
-      job_id := _take_free_key(target.id, dedup_key);
-      alone := job_id is not null;
+    plain := (plain and dedup_mode <> 'replace') is not false
+      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
+    if plain and options ->> 'external_id' is not null then
+      job_id := case when request.dedup_key is null
+        then _take_new_external_id(target.id, options ->> 'external_id') end;
+      plain := job_id is not null;
+    elsif plain and request.dedup_key is not null then
+      job_id := _take_free_key(target.id, request.dedup_key);
+      plain := job_id is not null;
     end if;
-    if not alone then
-      if stores then
-        if options ?| '{dedup_aligned,dedup_offset}' then
-          perform _check_alignment(options, dedup_mode, dedup_for);
-        end if;
-        if options ->> 'external_id' is not null then
-          job_id := _reserve_external_id(target.id, options ->> 'external_id');
-          if job_id is not null then
-            outcome := 'existing';
-            return;
-          end if;
-        end if;
+    if not plain then
+      if options - 'keep_done' <> '{}' then
+        result := _insert_job_with_options(target, request);
+      else
+        result := _insert_job(target, request);
       end if;
-      result := _enqueue_job(
-        target, payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in,
-        retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key,
-        dedup_key, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers);
       job_id := result.job_id;
       outcome := result.outcome;
-      if stores then
-        if options ->> 'external_id' is not null then
-          perform _assign_external_id(target.id, options ->> 'external_id', job_id);
-        end if;
-        if outcome <> 'existing' then
-          perform _store_job_options(array[job_id], options);
-          if options -> 'dedup_aligned' = 'true' then
-            perform _align_window(job_id, _fixed_interval(dedup_for),
-              coalesce(_duration_option(options, 'dedup_offset'), '0'));
-          end if;
-        end if;
-      end if;
       return;
     end if;
   end if;
@@ -9357,9 +9517,9 @@ begin
   overriding system value
   values (
     coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
-    run_at + coalesce(expires_in, target.expires_in), expires_in, target.keep_done, dedup_key,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
+    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
+    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
+    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
   )
   returning id, 'inserted' into job_id, outcome;
   if not _no_idle_consumer(target.id) then
@@ -9396,8 +9556,7 @@ comment on function enqueue is
 
 -- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  as _insert_jobs; all dedup keys in key order, then the jobs to replace in id order.
---         With the option `items`, as _enqueue_items.
+-- Locks:  all dedup keys in key order, then as _insert_batch; or as _enqueue_each.
 -- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
@@ -9436,13 +9595,10 @@ declare
   items jsonb;
   keys text[];
   groups text[];
-  keeps_holder boolean;
+  shared job_request;
   holders bigint[];
   new_items bigint[];
-  k record;
-  result record;
   ids bigint[];
-  outcomes text[];
 begin
   target := _find_queue(queue);
   if payloads is null then
@@ -9483,7 +9639,7 @@ begin
     on_dead) > 0
   then
     if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
-      -- _batch_items checks the dedup options after each item has overridden them.
+      -- _apply_item checks the dedup options after each item has overridden them.
       perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
     else
       perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
@@ -9503,45 +9659,21 @@ begin
     cross join lateral _apply_policy(
       target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
   end if;
-  if items is not null then
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
-    return query
-    select * from _enqueue_items(
-      target, items, keys, payloads, priorities, delays, run_ats, headers, max_attempts,
-      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id,
-      depends_on, on_dead, options);
-    return;
-  elsif num_nonnulls(variadic keys) > 0 then
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
     -- Validate now: duplicates never reach the insert.
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
 
-    -- Keys with replacement, a window or a policy require one enqueue per item.
-    keeps_holder := coalesce(dedup_mode, 'ignore') = 'ignore'
-      and not _policy_frees_key_on_claim(target.policy);
-    if not (keeps_holder and target.policy = 'standard' and dedup_for is null) then
-      for k in
-        select * from _reserve_keys(target.id, keys, not keeps_holder,
-          windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
-      loop
-        ids[k.item] := k.holder;
-        outcomes[k.item] := 'existing';
-        if k.holder is null or not keeps_holder then
-          result := enqueue(
-            queue, payloads[k.item], priorities[k.item], delays[k.item], run_ats[k.item],
-            max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-            retry_max_delay, retry_jitter, group_keys[k.item], dedup_keys[k.item],
-            case when dedup_keys[k.item] is not null then dedup_mode end,
-            case when dedup_keys[k.item] is not null then dedup_for end,
-            case when dedup_keys[k.item] is not null then dedup_max_wait end, parent_id,
-            depends_on, on_dead, headers[k.item], options);
-          ids[k.item] := result.job_id;
-          outcomes[k.item] := result.outcome;
-        end if;
-      end loop;
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
       return query
-      select u.ordinal, u.job_id, u.outcome
-      from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
       return;
     end if;
 
@@ -9564,10 +9696,7 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    ids := _insert_jobs(
-      target, payloads, priorities, delays, run_ats, headers, groups, max_attempts,
-      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter);
+    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _apply_job_replacement(parent_id) where parent_id is not null;
       perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
@@ -9617,7 +9746,7 @@ as $$
 #variable_conflict use_variable
 declare
   source constant queue := _find_queue(outbox);
-  a record;
+  a job_request;
 begin
   if source.policy <> 'standard' then
     raise exception 'an outbox must have the policy standard'
@@ -9625,18 +9754,10 @@ begin
   end if;
   perform _check_queue_name(queue);
   options := coalesce(options, '{}');
-  a := _outbox_arguments(options);
+  a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _check_run_options(a.max_attempts, a.visibility_timeout, a.expires_in, a.retry_backoff,
-        a.retry_factor, a.retry_delay, a.retry_max_delay, a.retry_jitter),
-      _check_dedup(a.dedup_key, a.dedup_mode, a.dedup_for, a.dedup_max_wait,
-        timed => num_nonnulls(a.delay, a.run_at) > 0),
-      _check_group(a.group_key),
-      _apply_job_options(source, a.rest);
-    if a.rest ?| '{dedup_aligned,dedup_offset}' then
-      perform _check_alignment(a.rest, a.dedup_mode, a.dedup_for);
-    end if;
+    perform _apply_job_options(source, a.options), _checked_request(source, a);
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;
@@ -9681,7 +9802,7 @@ as $$
 #variable_conflict use_column
 declare
   item record;
-  job record;
+  request job_request;
   result record;
   lineage bigint[];
   queues text[];
@@ -9702,22 +9823,12 @@ begin
     continue when item.depth > 0 and lineage[item.depth] is null;
     place := item.place;
     perform _check_node(item.node, item.depth, max_depth);
-    select * into job
-    from jsonb_to_record(item.node) as x (
-      queue text, payload jsonb, priority integer, delay interval, run_at timestamptz,
-      max_attempts integer, visibility_timeout interval, expires_in interval, retry_backoff text,
-      retry_factor double precision, retry_delay interval, retry_max_delay interval,
-      retry_jitter numrange, group_key text, dedup_key text, dedup_mode text, dedup_for interval,
-      dedup_max_wait interval, parent_id bigint, depends_on bigint[], on_dead text, headers jsonb,
-      options jsonb);
-    queues[item.depth + 1] := coalesce(job.queue, queues[item.depth]);
-    parent_id := coalesce(lineage[item.depth], job.parent_id);
-    result := enqueue(
-      queues[item.depth + 1], coalesce(item.node -> 'payload', '{}'), job.priority, job.delay,
-      job.run_at, job.max_attempts, job.visibility_timeout, job.expires_in, job.retry_backoff,
-      job.retry_factor, job.retry_delay, job.retry_max_delay, job.retry_jitter, job.group_key,
-      job.dedup_key, job.dedup_mode, job.dedup_for, job.dedup_max_wait, parent_id, job.depends_on,
-      job.on_dead, job.headers, job.options);
+    request := jsonb_populate_record(null::job_request, item.node);
+    request.payload := coalesce(item.node -> 'payload', '{}');
+    request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+    parent_id := request.parent_id;
+    queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+    result := _call_enqueue(queues[item.depth + 1], request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -13071,7 +13182,7 @@ comment on function redrive is
 
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _enqueue_job and _clean_up_jobs.
+-- Locks:  the dead letters, skipping locked rows; as _insert_job and _clean_up_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
 --         original payload, headers, group and `options`, and otherwise the queue's current
@@ -13099,6 +13210,7 @@ declare
   clock constant timestamptz := _now();
   letter record;
   origin queue;
+  request job_request;
   group_key text;
   payload jsonb;
   headers jsonb;
@@ -13159,7 +13271,11 @@ begin
       end if;
       group_key := coalesce(
         letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
-      job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
+      request.payload := payload;
+      request.priority := 0;
+      request.group_key := group_key;
+      request.headers := headers;
+      job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
       perform _forward_side_rows(letter.id, job_id);
     end if;
@@ -13215,6 +13331,93 @@ $$;
 comment on function unblock_group is
   'Unblocks a group that is blocked by dead jobs (dead_group ''block''). The jobs remain dead. '
   'Returns the number of jobs that blocked the group. Errors: JQ001, 22023.';
+
+-- _apply_queue_settings: applies and validates changes to the settings of a queue.
+--
+-- Locks:  none; callers hold _lock_queue_table.
+-- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
+--         would form a cycle.
+-- Notes:  A null field of `given` keeps the value that _reset_queue_settings returns.
+create or replace function _apply_queue_settings(
+  before queue,
+  given queue,
+  dead_letter_queue text,
+  reset text[]
+)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s queue;
+begin
+  perform _check_run_options(given.max_attempts, given.visibility_timeout, given.expires_in,
+    given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+    given.retry_jitter);
+  perform _check_duration('keep_done', given.keep_done, forever => true);
+  perform _check_duration('keep_dead', given.keep_dead, forever => true);
+  if not given.max_payload between 1 and 268435455 then
+    raise exception 'max_payload is out of range'
+      using errcode = '22023',
+        detail = format('max_payload = %s', given.max_payload),
+        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
+  end if;
+  perform _check_limits(given.policy, given.max_running, given.rate_limit, given.rate_interval,
+    given.group_limit, given.dead_group);
+
+  s := _reset_queue_settings(before, reset);
+  s.max_attempts := coalesce(given.max_attempts, s.max_attempts);
+  s.visibility_timeout := coalesce(_fixed_interval(given.visibility_timeout), s.visibility_timeout);
+  s.retry_backoff := coalesce(given.retry_backoff, s.retry_backoff);
+  s.retry_factor := coalesce(given.retry_factor, s.retry_factor);
+  s.retry_delay := coalesce(_fixed_interval(given.retry_delay), s.retry_delay);
+  s.retry_max_delay := coalesce(_fixed_interval(given.retry_max_delay), s.retry_max_delay);
+  s.retry_jitter := coalesce(given.retry_jitter, s.retry_jitter);
+  s.expires_in := coalesce(_fixed_interval(given.expires_in), s.expires_in);
+  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(given.keep_done), s.keep_done), '0');
+  s.keep_dead := coalesce(_fixed_interval_or_inf(given.keep_dead), s.keep_dead);
+  s.policy := coalesce(given.policy, s.policy);
+  s.max_running := coalesce(given.max_running, s.max_running);
+  s.rate_limit := coalesce(given.rate_limit, s.rate_limit);
+  s.rate_interval := coalesce(_fixed_interval(given.rate_interval), s.rate_interval);
+  s.group_limit := coalesce(given.group_limit, s.group_limit);
+  s.dead_group := coalesce(given.dead_group, s.dead_group);
+  s.notify := coalesce(given.notify, s.notify);
+  s.max_payload := coalesce(given.max_payload, s.max_payload);
+
+  if dead_letter_queue is not null then
+    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+    if exists (
+      with recursive chain (id) as (
+        select s.dead_letter_queue_id
+        union
+        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
+      )
+      select from chain w where w.id = s.id)
+    then
+      raise exception 'dead_letter_queue would create a cycle'
+        using errcode = 'JQ004',
+          detail = format('dead_letter_queue "%s"', dead_letter_queue),
+          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
+    end if;
+  end if;
+  if s.group_limit > 1 and _policy_serializes(s.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = format('group_limit = %s', s.group_limit),
+        hint = 'Reset policy or group_limit.';
+  end if;
+  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
+    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
+      using errcode = '22023',
+        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
+  end if;
+  return s;
+end
+$$;
+
+comment on function _apply_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
 
 -- _cancel_locked: cancels jobs that the caller has locked, and returns the count. The ids must
 -- include all live descendants.
@@ -13489,108 +13692,6 @@ $$;
 
 comment on function _lock_jobs is 'Private: locks live jobs, and optionally their descendants. Returns the ids that it locked.';
 
--- _merge_queue_settings: applies and validates changes to the settings of a queue.
---
--- Locks:  none; callers hold _lock_queue_table.
--- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
---         would form a cycle.
--- Notes:  A null argument keeps the value that _reset_queue_settings returns.
-create or replace function _merge_queue_settings(
-  before queue,
-  max_attempts integer,
-  visibility_timeout interval,
-  retry_backoff text,
-  retry_factor double precision,
-  retry_delay interval,
-  retry_max_delay interval,
-  retry_jitter numrange,
-  expires_in interval,
-  keep_done interval,
-  keep_dead interval,
-  dead_letter_queue text,
-  policy text,
-  max_running integer,
-  rate_limit integer,
-  rate_interval interval,
-  group_limit integer,
-  dead_group text,
-  notify boolean,
-  max_payload integer,
-  reset text[]
-)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  s queue;
-begin
-  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter);
-  perform _check_duration('keep_done', keep_done, forever => true);
-  perform _check_duration('keep_dead', keep_dead, forever => true);
-  if not max_payload between 1 and 268435455 then
-    raise exception 'max_payload is out of range'
-      using errcode = '22023',
-        detail = format('max_payload = %s', max_payload),
-        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
-  end if;
-  perform _check_limits(policy, max_running, rate_limit, rate_interval, group_limit, dead_group);
-
-  s := _reset_queue_settings(before, reset);
-  s.max_attempts := coalesce(max_attempts, s.max_attempts);
-  s.visibility_timeout := coalesce(_fixed_interval(visibility_timeout), s.visibility_timeout);
-  s.retry_backoff := coalesce(retry_backoff, s.retry_backoff);
-  s.retry_factor := coalesce(retry_factor, s.retry_factor);
-  s.retry_delay := coalesce(_fixed_interval(retry_delay), s.retry_delay);
-  s.retry_max_delay := coalesce(_fixed_interval(retry_max_delay), s.retry_max_delay);
-  s.retry_jitter := coalesce(retry_jitter, s.retry_jitter);
-  s.expires_in := coalesce(_fixed_interval(expires_in), s.expires_in);
-  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(keep_done), s.keep_done), '0');
-  s.keep_dead := coalesce(_fixed_interval_or_inf(keep_dead), s.keep_dead);
-  s.policy := coalesce(policy, s.policy);
-  s.max_running := coalesce(max_running, s.max_running);
-  s.rate_limit := coalesce(rate_limit, s.rate_limit);
-  s.rate_interval := coalesce(_fixed_interval(rate_interval), s.rate_interval);
-  s.group_limit := coalesce(group_limit, s.group_limit);
-  s.dead_group := coalesce(dead_group, s.dead_group);
-  s.notify := coalesce(notify, s.notify);
-  s.max_payload := coalesce(max_payload, s.max_payload);
-
-  if dead_letter_queue is not null then
-    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
-    if exists (
-      with recursive chain (id) as (
-        select s.dead_letter_queue_id
-        union
-        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
-      )
-      select from chain w where w.id = s.id)
-    then
-      raise exception 'dead_letter_queue would create a cycle'
-        using errcode = 'JQ004',
-          detail = format('dead_letter_queue "%s"', dead_letter_queue),
-          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
-    end if;
-  end if;
-  if s.group_limit > 1 and _policy_serializes(s.policy) then
-    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
-      using errcode = '22023',
-        detail = format('group_limit = %s', s.group_limit),
-        hint = 'Reset policy or group_limit.';
-  end if;
-  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
-    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
-      using errcode = '22023',
-        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
-  end if;
-  return s;
-end
-$$;
-
-comment on function _merge_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
-
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
 -- Locks:  none.
@@ -13745,7 +13846,7 @@ comment on function _set_queue_options is 'Private: stores validated queue optio
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; as _merge_queue_settings; JQ005 unknown option; 25001 if
+-- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
 --         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
   queue text,
@@ -13780,6 +13881,7 @@ as $$
 #variable_conflict use_variable
 declare
   before queue;
+  given queue;
   updated queue;
   options_changed boolean;
 begin
@@ -13787,11 +13889,12 @@ begin
   perform _lock_queue_table(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_queue_options(options);
-  updated := _merge_queue_settings(
-    before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, reset);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
   options_changed := _set_queue_options(before.id, options, reset);
   if updated is not distinct from before then
     return options_changed;
@@ -13933,16 +14036,18 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  given queue;
   created queue;
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_queue_options(options);
-  created := _merge_queue_settings(
-    null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
   if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
     return false;
   end if;
@@ -14371,7 +14476,7 @@ comment on function reprioritize is
 
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _resolve_dedup and _insert_restored_job.
+-- Locks:  the history row; as _resolve_key and _insert_restored_job.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
 -- Notes:  The history row is locked before the key, so that only one caller reserves the key.
 create or replace function restore_job(job_id bigint)
@@ -14410,7 +14515,7 @@ begin
         hint = 'Enqueue its payload into another queue.';
   end if;
   if ended.dedup_key is not null then
-    if (_resolve_dedup(target, ended.dedup_key, replaces => false, windowed => false)).id > 0 then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
       return 'duplicate';
     end if;
     perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
@@ -17801,11 +17906,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform _merge_queue_settings(
-        q, q.max_attempts, q.visibility_timeout, q.retry_backoff, q.retry_factor, q.retry_delay,
-        q.retry_max_delay, q.retry_jitter, q.expires_in, q.keep_done, q.keep_dead, null, q.policy,
-        q.max_running, q.rate_limit, q.rate_interval, q.group_limit, q.dead_group, q.notify,
-        q.max_payload, '{}');
+      perform _apply_queue_settings(q, q, null, '{}');
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
         '{failed,max attempts exceeded,expired,parent died,queue dropped}');

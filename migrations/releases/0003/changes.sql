@@ -101,6 +101,295 @@ begin
 end
 $$;
 
+create or replace function _apply_item(r job_request, item jsonb)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  options jsonb;
+begin
+  if jsonb_typeof(item) <> 'object' then
+    raise exception 'an element of items must be a JSON object or null' using errcode = '22023';
+  end if;
+  options := item - '{max_attempts,parent_id,dedup_mode,dedup_for,dedup_max_wait}'::text[];
+  perform _apply_job_options(null, options);
+  r.options := r.options
+    || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
+  if item -> 'max_attempts' <> 'null'
+      and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
+    or item -> 'parent_id' <> 'null'
+      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+  then
+    raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
+  end if;
+  r.max_attempts := coalesce((item ->> 'max_attempts')::numeric::integer, r.max_attempts);
+  r.parent_id := coalesce((item ->> 'parent_id')::numeric::bigint, r.parent_id);
+  if item ?| '{dedup_mode,dedup_for,dedup_max_wait}' then
+    r.dedup_mode := coalesce(item ->> 'dedup_mode', r.dedup_mode);
+    r.dedup_for := coalesce(_duration_option(item, 'dedup_for'), r.dedup_for);
+    r.dedup_max_wait := coalesce(_duration_option(item, 'dedup_max_wait'),
+      case when coalesce(item ->> 'dedup_mode', 'debounce') = 'debounce' then r.dedup_max_wait end);
+  end if;
+  if num_nonnulls(r.dedup_mode, r.dedup_for, r.dedup_max_wait) > 0
+    or r.options ?| '{dedup_aligned,dedup_offset}'
+  then
+    perform _check_alignment(r.options, r.dedup_mode, r.dedup_for),
+      _check_dedup(r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait,
+        timed => num_nonnulls(r.delay, r.run_at) > 0);
+  end if;
+  return r;
+end
+$$;
+
+comment on function _apply_item is 'Private: validates an element of the option `items`, and returns the request with the values that the element overrides.';
+
+create or replace function _apply_job_options(target queue, options jsonb)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  unknown constant jsonb :=
+    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end;
+begin
+  if unknown <> '{}' then
+    perform _check_options(unknown);
+  end if;
+  if options ? 'keep_done' then
+    target.keep_done := nullif(
+      coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  end if;
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  -- A valid external id is common enough to skip the statement below.
+  if options - '{keep_done,external_id}'::text[] <> '{}'
+    or not _is_valid_external_id(options -> 'external_id')
+  then
+    perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+    if options -> 'child_results' <> 'null' then
+      perform from jsonb_array_elements(options -> 'child_results') c
+      where octet_length((c -> 'result')::text) > target.max_payload;
+      if found then
+        raise exception 'a result in child_results is too large'
+          using errcode = 'JQ007',
+            hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
+      end if;
+    end if;
+  end if;
+  return target;
+end
+$$;
+
+create or replace function _apply_queue_settings(
+  before queue,
+  given queue,
+  dead_letter_queue text,
+  reset text[]
+)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s queue;
+begin
+  perform _check_run_options(given.max_attempts, given.visibility_timeout, given.expires_in,
+    given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+    given.retry_jitter);
+  perform _check_duration('keep_done', given.keep_done, forever => true);
+  perform _check_duration('keep_dead', given.keep_dead, forever => true);
+  if not given.max_payload between 1 and 268435455 then
+    raise exception 'max_payload is out of range'
+      using errcode = '22023',
+        detail = format('max_payload = %s', given.max_payload),
+        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
+  end if;
+  perform _check_limits(given.policy, given.max_running, given.rate_limit, given.rate_interval,
+    given.group_limit, given.dead_group);
+
+  s := _reset_queue_settings(before, reset);
+  s.max_attempts := coalesce(given.max_attempts, s.max_attempts);
+  s.visibility_timeout := coalesce(_fixed_interval(given.visibility_timeout), s.visibility_timeout);
+  s.retry_backoff := coalesce(given.retry_backoff, s.retry_backoff);
+  s.retry_factor := coalesce(given.retry_factor, s.retry_factor);
+  s.retry_delay := coalesce(_fixed_interval(given.retry_delay), s.retry_delay);
+  s.retry_max_delay := coalesce(_fixed_interval(given.retry_max_delay), s.retry_max_delay);
+  s.retry_jitter := coalesce(given.retry_jitter, s.retry_jitter);
+  s.expires_in := coalesce(_fixed_interval(given.expires_in), s.expires_in);
+  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(given.keep_done), s.keep_done), '0');
+  s.keep_dead := coalesce(_fixed_interval_or_inf(given.keep_dead), s.keep_dead);
+  s.policy := coalesce(given.policy, s.policy);
+  s.max_running := coalesce(given.max_running, s.max_running);
+  s.rate_limit := coalesce(given.rate_limit, s.rate_limit);
+  s.rate_interval := coalesce(_fixed_interval(given.rate_interval), s.rate_interval);
+  s.group_limit := coalesce(given.group_limit, s.group_limit);
+  s.dead_group := coalesce(given.dead_group, s.dead_group);
+  s.notify := coalesce(given.notify, s.notify);
+  s.max_payload := coalesce(given.max_payload, s.max_payload);
+
+  if dead_letter_queue is not null then
+    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+    if exists (
+      with recursive chain (id) as (
+        select s.dead_letter_queue_id
+        union
+        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
+      )
+      select from chain w where w.id = s.id)
+    then
+      raise exception 'dead_letter_queue would create a cycle'
+        using errcode = 'JQ004',
+          detail = format('dead_letter_queue "%s"', dead_letter_queue),
+          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
+    end if;
+  end if;
+  if s.group_limit > 1 and _policy_serializes(s.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = format('group_limit = %s', s.group_limit),
+        hint = 'Reset policy or group_limit.';
+  end if;
+  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
+    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
+      using errcode = '22023',
+        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
+  end if;
+  return s;
+end
+$$;
+
+comment on function _apply_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
+
+create or replace function _apply_replacement(queue_id bigint, key text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  latest constant tid := (_last_replacement(queue_id, key)).row_id;
+  c record;
+  target queue;
+begin
+  select * into c from replacement r where r.ctid = latest and r.settings is not null;
+  if not found then
+    return;
+  end if;
+  update replacement r set settings = null, job_row = null where r.ctid = latest;
+  select * into target from queue q where q.version = c.settings;
+  target.keep_done := c.keep_done;
+  -- A call that began under release 0002 has stored its intervals as they were given.
+  perform _insert_job(target, row(
+    c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
+    _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
+    _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
+    c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
+  where exists (select from queue v where v.id = target.id and v.current)
+    and not exists (select from _key_row(c.queue_id, c.key) k where k.job_id not in (0, c.job_id));
+end
+$$;
+
+create or replace function _batch_requests(
+  shared job_request,
+  items jsonb,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[],
+  dedup_keys text[]
+)
+returns job_request[]
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  requests job_request[] := array[]::job_request[];
+  request job_request;
+  item jsonb;
+  place integer := 0;
+  detail text;
+  hint text;
+begin
+  if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
+    else items is not null end)
+  then
+    raise exception 'items must be an array with one element per payload' using errcode = '22023';
+  end if;
+  begin
+    for item in
+      select e.value
+      from rows from (generate_series(1, cardinality(payloads)), jsonb_array_elements(items))
+        e (ordinal, value)
+    loop
+      place := place + 1;
+      request := shared;
+      request.payload := payloads[place];
+      request.priority := priorities[place];
+      request.delay := delays[place];
+      request.run_at := run_ats[place];
+      request.headers := headers[place];
+      request.group_key := group_keys[place];
+      request.dedup_key := dedup_keys[place];
+      if request.dedup_key is null then
+        request.dedup_mode := null;
+        request.dedup_for := null;
+        request.dedup_max_wait := null;
+        request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
+      end if;
+      if item is not null then
+        request := _apply_item(request, coalesce(nullif(item, 'null'), '{}'));
+      end if;
+      requests[place] := request;
+    end loop;
+  exception when invalid_parameter_value or sqlstate 'JQ005' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate,
+        detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
+        hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
+  end;
+  return requests;
+end
+$$;
+
+comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
+
+create or replace function _call_enqueue(
+  queue text,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  result constant record := enqueue(
+    queue, r.payload, r.priority, r.delay, r.run_at, r.max_attempts, r.visibility_timeout,
+    r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter,
+    r.group_key, r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait, r.parent_id,
+    r.depends_on, r.on_dead, r.headers, r.options);
+begin
+  job_id := result.job_id;
+  outcome := result.outcome;
+end
+$$;
+
+comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
+
 create or replace function _candidates_within_bytes(ctids tid[])
 returns tid[]
 language plpgsql
@@ -164,6 +453,91 @@ begin
 end
 $$;
 
+create or replace function _check_dedup(
+  dedup_key text,
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  timed boolean,
+  item bigint default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not _is_valid_key(dedup_key) then
+    raise exception 'dedup_key must have 1 to 1000 bytes'
+      using errcode = '22023',
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
+        hint = 'Hash longer keys.';
+  end if;
+  if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
+    return;
+  end if;
+  perform _check_choice('dedup_mode', dedup_mode, '{ignore,replace,debounce}');
+  if dedup_key is null then
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
+      using errcode = '22023';
+  end if;
+  if num_nonnulls(dedup_for, dedup_max_wait) > 0 then
+    perform _check_duration('dedup_for', dedup_for),
+      _check_duration('dedup_max_wait', dedup_max_wait);
+  end if;
+  if dedup_mode = 'debounce' and dedup_for is null then
+    raise exception 'dedup_mode "debounce" requires dedup_for'
+      using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';
+  end if;
+  if dedup_mode = 'debounce' and timed then
+    raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
+      using errcode = '22023',
+        detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
+        hint = 'dedup_for and dedup_max_wait determine the run time.';
+  end if;
+  if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
+    raise exception 'dedup_max_wait requires dedup_mode "debounce"' using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_job_option(name text, value jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  type constant text := jsonb_typeof(value);
+  expected text;
+begin
+  if name = 'child_results' then
+    if type <> 'array' or exists (
+      select from jsonb_array_elements('[]' || value) c
+      where case when c ->> 'outcome' in ('acked', 'dead', 'cancelled')
+        then c - '{outcome,result,error}'::text[] <> '{}'
+          or jsonb_typeof(c -> 'error') not in ('string', 'null')
+        else true end)
+    then
+      expected := 'an array of objects with outcome (acked, dead or cancelled), result and error';
+    end if;
+  else
+    expected := case
+      when name in ('suspended', 'dedup_aligned') and type <> 'boolean' then 'true or false'
+      when name = 'last_error' and type <> 'string' then 'a string'
+      when name = 'external_id' and not _is_valid_external_id(value)
+        then 'a string of 1 to 1000 bytes'
+      when name = 'attempt' and not _is_number_between(value, 0, 1000000, whole => true)
+        then 'an integer from 0 to 1000000'
+    end;
+  end if;
+  if expected is not null then
+    raise exception '% must be %', name, expected using errcode = '22023';
+  end if;
+end
+$$;
+
 create or replace function _check_move(queues text[])
 returns bigint[]
 language plpgsql
@@ -194,6 +568,182 @@ end
 $$;
 
 comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
+
+create or replace function _check_record(type text, fields jsonb, known text[], required text[])
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  given constant jsonb := jsonb_strip_nulls(fields - 'payload')
+    || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
+  q queue;
+  j job;
+  invalid text;
+begin
+  if fields - known <> '{}' then
+    raise exception 'unknown field "%"',
+      (select left(min(k), 200) from jsonb_object_keys(fields - known) k) using errcode = '22023';
+  elsif not given ?& required then
+    raise exception 'field "%" is missing',
+      (select min(k) from unnest(required) k where not given ? k) using errcode = '22023';
+  end if;
+
+  if type in ('job', 'dead_job', 'done_job') then
+    j := jsonb_populate_record(jsonb_populate_record(j, given -> 'restore_data'), given);
+    invalid := case
+      when not _is_valid_priority((given ->> 'priority')::integer) then 'priority'
+      when jsonb_typeof(fields -> 'headers') <> 'object' then 'headers'
+      when j.attempt not between num_nonnulls(j.lease_until) and 2147483646 then 'attempt'
+      when j.token < 0 then 'token'
+      when j.keep_done < '0' then 'keep_done'
+      when not isfinite(j.enqueued_at) then 'enqueued_at'
+      when octet_length(j.group_key) > 1000 then 'group_key'
+      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.parent_id = j.id then 'parent_id'
+      when type <> 'job' then null
+      when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
+      when j.turn not between _turn_queued() and _turn_parked_dependency()
+        or j.turn is null and j.group_key is not null
+        or _is_parked(j.turn) and j.run_at <> 'infinity' then 'turn'
+    end;
+    if invalid is not null then
+      raise exception 'field "%" has an invalid value', invalid using errcode = '22023';
+    end if;
+    if num_nonnulls(j.max_attempts, j.visibility_timeout, j.expires_in, j.retry_backoff,
+      j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter) > 0
+    then
+      perform _check_run_options(j.max_attempts, j.visibility_timeout, j.expires_in,
+        j.retry_backoff, j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter);
+    end if;
+  end if;
+
+  case type
+    when 'queue' then
+      q := jsonb_populate_record(q, given);
+      perform _check_queue_name(given ->> 'queue');
+      perform _check_queue_options(given -> 'options');
+      perform _apply_queue_settings(q, q, null, '{}');
+    when 'dead_job' then
+      perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
+        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+    when 'done_job' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
+    when 'link' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::link, given)).outcome, '{acked,dead,cancelled}');
+    when 'external_id' then
+      perform _check_job_option('external_id', given -> 'external_id'),
+        jsonb_populate_record(null::job_external_id, given);
+    when 'dedup_key' then
+      perform jsonb_populate_record(null::dedup, given);
+    when 'error' then
+      perform jsonb_populate_record(null::job_error, given);
+    when 'run_limit' then
+      perform jsonb_populate_record(null::run_limit, given),
+        _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'unpark' then
+      perform jsonb_populate_record(null::passed_over, given);
+    else
+      null;
+  end case;
+end
+$$;
+
+create or replace function _check_run_options(
+  max_attempts integer,
+  visibility_timeout interval,
+  expires_in interval,
+  retry_backoff text,
+  retry_factor double precision,
+  retry_delay interval,
+  retry_max_delay interval,
+  retry_jitter numrange
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if max_attempts < 1 then
+    raise exception 'max_attempts must be at least 1'
+      using errcode = '22023', detail = format('max_attempts = %s', max_attempts);
+  end if;
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+  end if;
+  if expires_in is not null then
+    perform _check_duration('expires_in', expires_in);
+  end if;
+  if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
+    return;
+  end if;
+  perform _check_duration('retry_delay', retry_delay),
+    _check_duration('retry_max_delay', retry_max_delay),
+    _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  if not retry_factor between 1 and 1000 then
+    raise exception 'retry_factor is out of range'
+      using errcode = '22023',
+        detail = format('retry_factor = %s', retry_factor),
+        hint = 'The range is 1 to 1000.';
+  end if;
+  if retry_jitter is not null
+    and not coalesce(lower(retry_jitter) >= 0 and upper(retry_jitter) <= 10, false)
+  then
+    raise exception 'retry_jitter is out of range'
+      using errcode = '22023',
+        detail = format('retry_jitter = %s', retry_jitter),
+        hint = 'Use a range within [0,10], such as [0.8,1.2], or [1,1] for no jitter.';
+  end if;
+end
+$$;
+
+create or replace function _checked_request(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  if r.max_attempts < 1 or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter) > 0
+  then
+    perform _check_run_options(r.max_attempts, r.visibility_timeout, r.expires_in, r.retry_backoff,
+      r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.visibility_timeout := _fixed_interval(r.visibility_timeout);
+    r.expires_in := _fixed_interval(r.expires_in);
+    r.retry_delay := _fixed_interval(r.retry_delay);
+    r.retry_max_delay := _fixed_interval(r.retry_max_delay);
+  end if;
+  if not _is_valid_key(r.dedup_key) or num_nonnulls(r.dedup_mode, r.dedup_for, r.dedup_max_wait) > 0
+  then
+    perform _check_dedup(r.dedup_key, r.dedup_mode, r.dedup_for, r.dedup_max_wait,
+      timed => num_nonnulls(r.delay, r.run_at) > 0);
+  end if;
+  if not _is_valid_key(r.group_key) then
+    perform _check_group(r.group_key);
+  end if;
+  if num_nonnulls(r.depends_on, r.on_dead) > 0 then
+    perform _check_links(r.depends_on, r.on_dead);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
+    r.dedup_key := keys.dedup_key;
+    r.group_key := keys.group_key;
+  end if;
+  if r.options ?| '{dedup_aligned,dedup_offset}' then
+    perform _check_alignment(r.options, r.dedup_mode, r.dedup_for);
+  end if;
+  return r;
+end
+$$;
+
+comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with fixed run intervals and with the keys that the queue''s policy gives it.';
 
 create or replace function _claim_grouped(
   queue text,
@@ -688,6 +1238,78 @@ end
 $$;
 
 comment on function _delete_side_rows is 'Private: deletes the side rows of jobs that are no longer stored in any table.';
+
+create or replace function _enqueue_each(target queue, requests job_request[], keys text[])
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  size constant integer := cardinality(requests);
+  parents bigint[];
+  replacing boolean;
+  windowed boolean;
+  wanted_keys text[] := coalesce(keys, array_fill(null::text, array[size]));
+  ids bigint[] := array_fill(null::bigint, array[size]);
+  outcomes text[] := array_fill('existing'::text, array[size]);
+  places integer[];
+  holders bigint[];
+  i integer;
+  external_id text;
+  previous text;
+  holder bigint;
+  result record;
+begin
+  select array_agg(distinct r.parent_id) filter (where r.parent_id is not null),
+    bool_or(r.dedup_mode <> 'ignore') is true or _policy_frees_key_on_claim(target.policy),
+    bool_and(r.dedup_for is not null and r.dedup_mode is distinct from 'debounce')
+      filter (where r.dedup_key is not null) is true
+  into parents, replacing, windowed
+  from unnest(requests) r;
+
+  for external_id, i in
+    select (r.options ->> 'external_id') collate "C", r.ordinality::integer
+    from unnest(requests) with ordinality r
+    where r.options ->> 'external_id' is not null
+    order by 1, 2
+  loop
+    ids[i] := _reserve_external_id(target.id, external_id);
+    if ids[i] is not null or external_id = previous then
+      wanted_keys[i] := null;
+    end if;
+    previous := external_id;
+  end loop;
+
+  select array_agg(k.item::integer), array_agg(k.holder) into places, holders
+  from _reserve_keys(target.id, wanted_keys, replacing, windowed) k;
+  if cardinality(parents) > 1 then
+    perform from job j where j.id = any (parents) order by j.id for key share;
+  end if;
+
+  for i, holder in select * from unnest(places, holders) loop
+    external_id := (requests[i]).options ->> 'external_id';
+    if holder is not null and not replacing then
+      ids[i] := holder;
+      if external_id is not null then
+        perform _assign_external_id(target.id, external_id, holder);
+      end if;
+    elsif ids[i] is null then
+      result := _call_enqueue(target.name, requests[i]);
+      ids[i] := result.job_id;
+      outcomes[i] := result.outcome;
+    end if;
+  end loop;
+  return query select generate_series(1, size::bigint), unnest(ids), unnest(outcomes);
+end
+$$;
+
+comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
 
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
@@ -1491,6 +2113,267 @@ $$;
 
 comment on function _imported_job is 'Private: converts the record of a live job to a row of job, with the ids of this database.';
 
+create or replace function _insert_batch(
+  target queue,
+  shared job_request,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  used integer[] := array[0];
+  priority integer;
+  lane bigint;
+  clock timestamptz;
+  ids bigint[];
+  first_due timestamptz;
+begin
+  if priorities is not null then
+    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
+  end if;
+  foreach priority in array used loop
+    lane := _lane_id(target.id, priority);
+    clock := _producer_clock(lane);
+    if priority <> 0 or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+  if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
+    shared.retry_max_delay) > 0
+  then
+    shared.visibility_timeout := _fixed_interval(shared.visibility_timeout);
+    shared.expires_in := _fixed_interval(shared.expires_in);
+    shared.retry_delay := _fixed_interval(shared.retry_delay);
+    shared.retry_max_delay := _fixed_interval(shared.retry_max_delay);
+  end if;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, headers, payload
+    )
+    select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
+      target.version, case when u.group_key is not null then _turn_queued() end,
+      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
+      shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
+      shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
+    from (
+      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
+        unnest(delays), unnest(run_ats)
+    ) u (payload, headers, priority, group_key, delay, run_at)
+    where _is_valid_job(
+      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+    returning id, run_at
+  )
+  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+
+create or replace function _insert_job(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for interval;
+  timing text;
+  previous record;
+  resolved record;
+  taken_id bigint;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  run_at timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if r.dedup_key is not null then
+    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
+    if r.dedup_mode <> 'ignore' then
+      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
+        timing := case when r.dedup_mode = 'debounce' then 'debounce'
+          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
+          end || coalesce(' keep ' || target.keep_done, '');
+      end if;
+      previous := _last_replacement(target.id, r.dedup_key);
+      if previous.calls >= 100 and previous.timing = timing then
+        job_id := previous.job_id;
+        outcome := 'replaced';
+        insert into replacement (
+          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+          headers, keep_done)
+        values (
+          target.id, r.dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
+          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+        return;
+      elsif previous.deferred then
+        perform _apply_replacement(target.id, r.dedup_key);
+      end if;
+    end if;
+
+    if window_for is null then
+      taken_id := _take_free_key(target.id, r.dedup_key);
+    end if;
+    if taken_id is null then
+      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
+        windowed => window_for is not null);
+      outcome := resolved.outcome;
+      if outcome = 'existing' then
+        job_id := resolved.holder;
+        return;
+      end if;
+      replaced := resolved.replaced;
+      -- The earlier producer may be waiting for the result, so the job's own retention stays.
+      if replaced.keep_done > coalesce(target.keep_done, '0') then
+        target.keep_done := coalesce(
+          nullif(replaced.keep_done,
+            (select q.keep_done from queue q where q.version = replaced.settings)),
+          target.keep_done);
+      end if;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  since := clock;
+  if outcome = 'replaced' then
+    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+    -- that is not behind the watermark.
+    waited := replaced.turn <> _turn_queued();
+    suspended := replaced.run_at = 'infinity' and waited is not true;
+    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
+      since := replaced.enqueued_at;
+    end if;
+  end if;
+  if r.dedup_mode = 'debounce' then
+    run_at := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
+  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
+    and (replaced.expires_at <= clock) is not true
+  then
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
+  else
+    run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and r.group_key is not null then run_at end,
+    since, target.version,
+    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
+    end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
+    r.payload
+  )
+  returning id into job_id;
+  if r.dedup_key is not null and taken_id is null then
+    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
+    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if timing is not null and outcome = 'replaced' then
+    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
+  end if;
+  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options and _checked_request. The field `options` is ignored.';
+
+create or replace function _insert_job_with_options(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := request.options ->> 'external_id';
+  result record;
+begin
+  if external_id is not null then
+    job_id := _reserve_external_id(target.id, external_id);
+    outcome := 'existing';
+    if job_id is not null then
+      return;
+    end if;
+  end if;
+  result := _insert_job(target, request);
+  job_id := result.job_id;
+  outcome := result.outcome;
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
+    perform _store_job_options(array[job_id], request.options);
+    if request.options -> 'dedup_aligned' = 'true' then
+      perform _align_window(job_id, _fixed_interval(request.dedup_for),
+        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
+    end if;
+  end if;
+end
+$$;
+
+comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -1645,6 +2528,14 @@ as $$
 $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+create or replace function _is_valid_external_id(value jsonb)
+returns boolean
+language sql
+immutable
+return jsonb_typeof(value) = 'string' and _is_valid_key(value #>> '{}');
+
+comment on function _is_valid_external_id is 'Private: returns whether a JSON value is a string of 1 to 1000 bytes.';
 
 create or replace function _job_of_dead(dead dead_job)
 returns job
@@ -2151,6 +3042,59 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+create or replace function _outbox_request(payload jsonb, headers jsonb, options jsonb)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  r job_request;
+  key text;
+  value text;
+begin
+  r.payload := payload;
+  r.headers := headers;
+  r.options := '{}';
+  if options = '{}' then
+    return r;
+  elsif jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  elsif options ?| '{parent_id,depends_on,on_dead}' then
+    raise exception 'parent_id, depends_on and on_dead are not allowed in an outbox'
+      using errcode = '22023', hint = 'Send one job whose handler adds the linked jobs.';
+  end if;
+  begin
+    for key, value in select * from jsonb_each_text(options) loop
+      case key
+        when 'priority' then r.priority := value::integer;
+        when 'delay' then r.delay := _duration_option(options, key);
+        when 'run_at' then r.run_at := value::timestamptz;
+        when 'max_attempts' then r.max_attempts := value::integer;
+        when 'visibility_timeout' then r.visibility_timeout := _duration_option(options, key);
+        when 'expires_in' then r.expires_in := _duration_option(options, key);
+        when 'retry_backoff' then r.retry_backoff := value;
+        when 'retry_factor' then r.retry_factor := value::double precision;
+        when 'retry_delay' then r.retry_delay := _duration_option(options, key);
+        when 'retry_max_delay' then r.retry_max_delay := _duration_option(options, key);
+        when 'retry_jitter' then r.retry_jitter := value::numrange;
+        when 'group_key' then r.group_key := value;
+        when 'dedup_key' then r.dedup_key := value;
+        when 'dedup_mode' then r.dedup_mode := value;
+        when 'dedup_for' then r.dedup_for := _duration_option(options, key);
+        when 'dedup_max_wait' then r.dedup_max_wait := _duration_option(options, key);
+        else r.options := r.options || jsonb_build_object(key, options -> key);
+      end case;
+    end loop;
+  exception when data_exception then
+    raise exception 'invalid option %', key using errcode = '22023', detail = left(sqlerrm, 200);
+  end;
+  return r;
+end
+$$;
+
+comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
@@ -2874,6 +3818,50 @@ end
 $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe a job''s earlier attempts. With `options`, it also deletes those that hold the job''s options.';
+
+create or replace function _resolve_key(
+  target queue,
+  dedup_key text,
+  replaces boolean,
+  windowed boolean,
+  out outcome text,
+  out holder bigint,
+  out replaced job
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
+  transferred boolean;
+begin
+  loop
+    holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
+    exit when holder is null;
+    if not (frees_on_claim and _was_claimed(holder)) then
+      if not replaces then
+        outcome := 'existing';
+        return;
+      end if;
+      replaced := _delete_for_replace(holder);
+      if replaced.id is not null then
+        outcome := 'replaced';
+        return;
+      end if;
+    end if;
+    transferred := _transfer_key(target.id, dedup_key, holder);
+    exit when transferred;
+    if transferred is null then
+      replaces := false;
+      frees_on_claim := false;
+    end if;
+  end loop;
+  outcome := 'inserted';
+end
+$$;
+
+comment on function _resolve_key is 'Private: decides whether a job with a dedup key is new, a replacement or a duplicate. The outcome is that of enqueue: inserted, replaced or existing.';
 
 create or replace function _restore_links(ids bigint[])
 returns void
@@ -3745,6 +4733,35 @@ begin
 end
 $$;
 
+comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
+
+create or replace function _take_new_external_id(queue_id bigint, external_id text)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  id bigint;
+begin
+  insert into job_external_id as x (queue_id, job_id, number, sweep_at, created_at, external_id)
+  select queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id
+  where not exists (
+    select from job_external_id e
+    where e.external_id = external_id collate "C" and e.queue_id = queue_id)
+  on conflict do nothing
+  returning x.job_id into id;
+  return id;
+end
+$$;
+
+comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _reserve_external_id.';
+
 create or replace function _tombstone()
 returns integer
 language sql
@@ -3904,6 +4921,76 @@ begin
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
   where b.backlog > o.value::integer
   order by q.name;
+end
+$$;
+
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+begin
+  perform _check_caller('alter_queue');
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  before := _find_queue(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if updated is not distinct from before then
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim recomputes the usage.
+    delete from throttle t where t.queue_id = updated.id;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _defer_group_unparks(updated);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
 end
 $$;
 
@@ -4168,6 +5255,74 @@ begin
 end
 $$;
 
+create or replace function create_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  given queue;
+  created queue;
+begin
+  perform _check_caller('create_queue');
+  perform _check_queue_name(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
+  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
+    return false;
+  end if;
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  insert into queue overriding system value values (created.*)
+  on conflict (name) where current do nothing;
+  if not found then
+    return false;
+  end if;
+  insert into lane (id) values (_lane_id(created.id));
+  perform _set_queue_options(created.id, options, '{}');
+  return true;
+end
+$$;
+
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -4323,6 +5478,58 @@ comment on function declare_schedules is
   'Other payloads or headers do not make a replaced list new. '
   'Errors: those of schedule; 25001 above READ COMMITTED.';
 
+create or replace function deliver_outbox(
+  queue text,
+  payloads jsonb[],
+  dedup_for interval default null
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target constant queue := _find_queue(queue);
+  kept_until timestamptz;
+  messages jsonb[];
+  message jsonb;
+begin
+  perform _check_duration('dedup_for', dedup_for);
+  if dedup_for = '0' then
+    raise exception 'dedup_for must be positive' using errcode = '22023';
+  elsif payloads is null or exists (
+    select from unnest(payloads) m
+    where (length(m ->> 'id') = 36 and m ?& '{payload,headers,options}') is not true)
+  then
+    raise exception 'payloads must come from jobs of enqueue_outbox' using errcode = '22023';
+  end if;
+  kept_until := _now() + _fixed_interval(coalesce(dedup_for, '1 day'));
+  with given as (
+    select distinct on (1) ('pgq.outbox:' || (u.body ->> 'id')) collate "C" as key, u.place
+    from unnest(payloads) with ordinality u (body, place)
+    order by 1, 2
+  ), received as (
+    insert into dedup as d (queue_id, key, job_id, until, sweep_at)
+    select target.id, g.key, 0, kept_until, date_trunc('minute', kept_until) + interval '2 min'
+    from given g
+    order by g.key
+    on conflict do nothing
+    returning d.key
+  )
+  select coalesce(array_agg(u.body order by u.place), '{}') into messages
+  from unnest(payloads) with ordinality u (body, place)
+  where u.place = any (array(select g.place from given g join received r on r.key = g.key));
+  perform _reserve_outbox_keys(target, messages);
+  foreach message in array messages loop
+    perform _call_enqueue(queue, _outbox_request(
+      message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
+  end loop;
+  return cardinality(messages)::bigint;
+end
+$$;
+
 create or replace function discard_dead(
   dead_ids bigint[] default null,
   queue text default null,
@@ -4429,6 +5636,400 @@ begin
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
   return dropped;
+end
+$$;
+
+create or replace function enqueue(
+  queue text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  options jsonb default '{}',
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target queue;
+  valid boolean; -- False if an optional argument is invalid, otherwise true or null.
+  request job_request; -- Stays null for a job without further arguments.
+  plain boolean;
+  lane bigint;
+  clock timestamptz;
+  result record;
+begin
+  select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
+  if headers is not null then
+    valid := _is_valid_headers(headers, target.max_payload);
+  end if;
+  if priority is distinct from 0 then
+    priority := coalesce(priority, 0);
+    valid := valid and _is_valid_priority(priority);
+  end if;
+  if delay is not null then
+    valid := valid and _is_valid_duration(delay);
+  end if;
+  if run_at is not null then
+    valid := valid and _is_valid_run_at(run_at, _now());
+  end if;
+  if not valid or _fits(payload, target.max_payload) is not true then
+    target := _find_queue(queue);
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+  end if;
+
+  if target.policy <> 'standard' or options <> '{}'
+    or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
+      retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
+      dedup_max_wait, parent_id, depends_on, on_dead) > 0
+  then
+    request := row(
+      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
+      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+      plain := options - '{keep_done,external_id}'::text[] = '{}';
+    end if;
+    if target.policy <> 'standard'
+      or not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
+        on_dead) > 0
+    then
+      request := _checked_request(target, request);
+    end if;
+    plain := (plain and dedup_mode <> 'replace') is not false
+      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
+    if plain and options ->> 'external_id' is not null then
+      job_id := case when request.dedup_key is null
+        then _take_new_external_id(target.id, options ->> 'external_id') end;
+      plain := job_id is not null;
+    elsif plain and request.dedup_key is not null then
+      job_id := _take_free_key(target.id, request.dedup_key);
+      plain := job_id is not null;
+    end if;
+    if not plain then
+      if options - 'keep_done' <> '{}' then
+        result := _insert_job_with_options(target, request);
+      else
+        result := _insert_job(target, request);
+      end if;
+      job_id := result.job_id;
+      outcome := result.outcome;
+      return;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, priority);
+  clock := _producer_clock(lane);
+  if priority <> 0 then
+    perform _add_lane(lane);
+  end if;
+  run_at := _run_time(clock, delay, run_at);
+  insert into job (
+    id, lane_id, run_at, enqueued_at, settings, expires_at, expires_in, keep_done, dedup_key,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
+    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
+    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
+    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
+  )
+  returning id, 'inserted' into job_id, outcome;
+  if not _no_idle_consumer(target.id) then
+    if run_at < clock + interval '1 minute' then
+      perform _notify_if_idle(target.id);
+    end if;
+  end if;
+end
+$$;
+
+create or replace function enqueue_many(
+  queue text,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_keys text[] default null,
+  dedup_keys text[] default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  options jsonb default '{}'
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  items jsonb;
+  keys text[];
+  groups text[];
+  shared job_request;
+  holders bigint[];
+  new_items bigint[];
+  ids bigint[];
+begin
+  target := _find_queue(queue);
+  if payloads is null then
+    raise exception 'payloads must not be null' using errcode = '22023';
+  end if;
+  if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
+    or array_ndims(payloads) <> 1
+    or array_lower(payloads, 1) <> 1
+  then
+    perform _check_arrays(
+      '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+      array[
+        _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+        _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+        _array_bounds(dedup_keys)]);
+  end if;
+  if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
+  then
+    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    if options <> '{}' then
+      if options -> 'items' is not null then
+        items := nullif(options -> 'items', 'null');
+        options := options - 'items';
+      end if;
+      target := _apply_job_options(target, options);
+      if options ->> 'external_id' is not null then
+        raise exception 'external_id cannot apply to a whole batch'
+          using errcode = '22023', hint = 'Give each job its own in items.';
+      elsif (items is null or dedup_keys is null) and options ?| '{dedup_aligned,dedup_offset}' then
+        perform _check_alignment(options, dedup_mode, dedup_for);
+        items := coalesce(items, to_jsonb(array_fill(null::jsonb, array[cardinality(payloads)])));
+      end if;
+    end if;
+  end if;
+  if num_nonnulls(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, group_keys, depends_on,
+    on_dead) > 0
+  then
+    if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
+      -- _apply_item checks the dedup options after each item has overridden them.
+      perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
+    else
+      perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+        group_keys);
+    end if;
+    perform _check_links(depends_on, on_dead);
+  end if;
+  if cardinality(payloads) = 0 and items is null then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
+      return query
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
+      return;
+    end if;
+
+    -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
+    target := _find_queue(queue);
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+    end if;
+  end if;
+  if cardinality(payloads) > 0 then
+    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _apply_job_replacement(parent_id) where parent_id is not null;
+      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+    end if;
+    if options <> '{}' then
+      perform _store_job_options(ids, options);
+    end if;
+  end if;
+  if new_items is null then
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+  else
+    return query
+    select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
+  end if;
+end
+$$;
+
+create or replace function enqueue_outbox(
+  outbox text,
+  queue text,
+  payload jsonb default '{}',
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  source constant queue := _find_queue(outbox);
+  a job_request;
+begin
+  if source.policy <> 'standard' then
+    raise exception 'an outbox must have the policy standard'
+      using errcode = 'JQ004', detail = format('queue "%s"', outbox);
+  end if;
+  perform _check_queue_name(queue);
+  options := coalesce(options, '{}');
+  a := _outbox_request(payload, headers, options);
+  perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
+  if options <> '{}' then
+    perform _apply_job_options(source, a.options), _checked_request(source, a);
+    options := options - 'delay'
+      || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
+  end if;
+  return (enqueue(
+    outbox,
+    jsonb_build_object(
+      'id', gen_random_uuid(), 'payload', payload, 'headers', headers, 'options', options),
+    a.priority,
+    headers => jsonb_build_object('queue', queue),
+    group_key => queue || ' ' || hashtextextended(
+      coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
+    max_attempts => 2147483647,
+    retry_max_delay => least(source.retry_max_delay, interval '1 minute'))).job_id;
+end
+$$;
+
+create or replace function enqueue_tree(
+  tree jsonb,
+  max_jobs integer default 10000,
+  max_depth integer default 50
+)
+returns table (ordinal bigint, job_id bigint, parent_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  item record;
+  request job_request;
+  result record;
+  lineage bigint[];
+  queues text[];
+  parents bigint[] := array[]::bigint[];
+  place text;
+  detail text;
+  hint text;
+begin
+  if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
+  end if;
+  ordinal := 0;
+  for item in
+    select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
+  loop
+    continue when item.depth > 0 and lineage[item.depth] is null;
+    place := item.place;
+    perform _check_node(item.node, item.depth, max_depth);
+    request := jsonb_populate_record(null::job_request, item.node);
+    request.payload := coalesce(item.node -> 'payload', '{}');
+    request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+    parent_id := request.parent_id;
+    queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+    result := _call_enqueue(queues[item.depth + 1], request);
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
+    if item.depth > 0 then
+      parents := parents || lineage[item.depth];
+    end if;
+    ordinal := ordinal + 1;
+    job_id := result.job_id;
+    outcome := result.outcome;
+    return next;
+  end loop;
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
+  perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
+exception when data_exception then
+  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+  raise exception '%', sqlerrm
+    using errcode = '22023', hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
+when others then
+  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+  raise exception '%', sqlerrm
+    using errcode = sqlstate, hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
 end
 $$;
 
@@ -4743,6 +6344,7 @@ declare
   clock constant timestamptz := _now();
   letter record;
   origin queue;
+  request job_request;
   group_key text;
   payload jsonb;
   headers jsonb;
@@ -4803,7 +6405,11 @@ begin
       end if;
       group_key := coalesce(
         letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
-      job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
+      request.payload := payload;
+      request.priority := 0;
+      request.group_key := group_key;
+      request.headers := headers;
+      job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
       perform _forward_side_rows(letter.id, job_id);
     end if;
@@ -4846,6 +6452,52 @@ comment on function reserve_sweep is
   'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
   'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
   'call again. Errors: 22023.';
+
+create or replace function restore_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+  target queue;
+begin
+  perform _check_caller('restore_job');
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
+  if not found then
+    select * into ended
+    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
+    for update;
+  end if;
+  if not found then
+    return _live_dead_or_gone(job_id);
+  elsif ended.outcome = 'acked' then
+    return 'done';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
 
 create or replace function retry_many(
   job_ids bigint[],
@@ -5236,9 +6888,14 @@ comment on sequence last_sweep is
 
 comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
 
+comment on table replacement is
+  'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
+
 comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
 
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
+
+comment on type job_request is 'The arguments of enqueue for one job. Private.';
 
 comment on column job.redrives is
   'Number of redrives; null means none. A job with options in side tables starts with 0 instead, '
@@ -5284,6 +6941,34 @@ comment on column schedule_owner.schedule is 'Name of the schedule.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 
+comment on function _batch_items is null;
+
+comment on function _enqueue_items is null;
+
+comment on function _enqueue_job is null;
+
+comment on function _insert_jobs is null;
+
 comment on function _jobs_within_bytes is null;
 
+comment on function _merge_queue_settings is null;
+
+comment on function _outbox_arguments is null;
+
+comment on function _resolve_dedup is null;
+
+drop function _batch_items;
+
+drop function _enqueue_items;
+
+drop function _enqueue_job;
+
+drop function _insert_jobs;
+
 drop function _jobs_within_bytes;
+
+drop function _merge_queue_settings;
+
+drop function _outbox_arguments;
+
+drop function _resolve_dedup;

@@ -3,8 +3,8 @@
 do $$
 begin
   perform _lock_for_migration('{
-    {job, comment}, {access_grant, share row exclusive}, {last_sweep, sequence},
-    {moved_jobs, access exclusive},
+    {job, comment}, {replacement, comment}, {access_grant, share row exclusive},
+    {last_sweep, sequence}, {moved_jobs, access exclusive},
     {schedule_declaration, access exclusive}, {schedule_owner, access exclusive}}');
 end $$;
 
@@ -15,3 +15,4 @@ drop sequence last_sweep;
 drop table schedule_declaration, schedule_owner;
 
 -- At the next downgrade.
+drop type if exists job_request;

@@ -2,7 +2,8 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {replacement, comment},
+    {access_grant, share row exclusive}}');
 end $$;
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;
@@ -34,6 +35,37 @@ create table moved_jobs (
   shard integer not null,
   job_ids bigint[] not null
 );
+
+-- A downgrade keeps this type for running calls.
+do $$
+begin
+  if to_regtype('job_request') is null then
+    create type job_request as (
+      payload jsonb,
+      priority integer,
+      delay interval,
+      run_at timestamptz,
+      max_attempts integer,
+      visibility_timeout interval,
+      expires_in interval,
+      retry_backoff text,
+      retry_factor double precision,
+      retry_delay interval,
+      retry_max_delay interval,
+      retry_jitter numrange,
+      group_key text,
+      dedup_key text,
+      dedup_mode text,
+      dedup_for interval,
+      dedup_max_wait interval,
+      parent_id bigint,
+      depends_on bigint[],
+      on_dead text,
+      headers jsonb,
+      options jsonb
+    );
+  end if;
+end $$;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$

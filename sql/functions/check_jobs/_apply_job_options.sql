@@ -10,15 +10,24 @@ language plpgsql
 stable
 set search_path from current
 as $$
+declare
+  unknown constant jsonb :=
+    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end;
 begin
-  perform _check_options(
-    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end);
-  target.keep_done := nullif(
-    coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  if unknown <> '{}' then
+    perform _check_options(unknown);
+  end if;
+  if options ? 'keep_done' then
+    target.keep_done := nullif(
+      coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  end if;
   if options ? 'max_run_time' then
     perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
   end if;
-  if options - 'keep_done' <> '{}' then
+  -- A valid external id is common enough to skip the statement below.
+  if options - '{keep_done,external_id}'::text[] <> '{}'
+    or not _is_valid_external_id(options -> 'external_id')
+  then
     perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c

@@ -32,8 +32,10 @@ begin
     raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
       using errcode = '22023';
   end if;
-  perform _check_duration('dedup_for', dedup_for);
-  perform _check_duration('dedup_max_wait', dedup_max_wait);
+  if num_nonnulls(dedup_for, dedup_max_wait) > 0 then
+    perform _check_duration('dedup_for', dedup_for),
+      _check_duration('dedup_max_wait', dedup_max_wait);
+  end if;
   if dedup_mode = 'debounce' and dedup_for is null then
     raise exception 'dedup_mode "debounce" requires dedup_for'
       using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';

@@ -26,7 +26,7 @@ begin
     expected := case
       when name in ('suspended', 'dedup_aligned') and type <> 'boolean' then 'true or false'
       when name = 'last_error' and type <> 'string' then 'a string'
-      when name = 'external_id' and not (type = 'string' and _is_valid_key(value #>> '{}'))
+      when name = 'external_id' and not _is_valid_external_id(value)
         then 'a string of 1 to 1000 bytes'
       when name = 'attempt' and not _is_number_between(value, 0, 1000000, whole => true)
         then 'an integer from 0 to 1000000'

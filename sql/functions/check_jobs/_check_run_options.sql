@@ -23,14 +23,18 @@ begin
     raise exception 'max_attempts must be at least 1'
       using errcode = '22023', detail = format('max_attempts = %s', max_attempts);
   end if;
-  perform _check_lease('visibility_timeout', visibility_timeout);
-  perform _check_duration('expires_in', expires_in);
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+  end if;
+  if expires_in is not null then
+    perform _check_duration('expires_in', expires_in);
+  end if;
   if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
     return;
   end if;
-  perform _check_duration('retry_delay', retry_delay);
-  perform _check_duration('retry_max_delay', retry_max_delay);
-  perform _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  perform _check_duration('retry_delay', retry_delay),
+    _check_duration('retry_max_delay', retry_max_delay),
+    _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',

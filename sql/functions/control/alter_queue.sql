@@ -1,7 +1,7 @@
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; as _merge_queue_settings; JQ005 unknown option; 25001 if
+-- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
 --         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
   queue text,
@@ -36,6 +36,7 @@ as $$
 #variable_conflict use_variable
 declare
   before queue;
+  given queue;
   updated queue;
   options_changed boolean;
 begin
@@ -43,11 +44,12 @@ begin
   perform _lock_queue_table(linking => dead_letter_queue is not null);
   before := _find_queue(queue);
   perform _check_queue_options(options);
-  updated := _merge_queue_settings(
-    before, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, reset);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
   options_changed := _set_queue_options(before.id, options, reset);
   if updated is not distinct from before then
     return options_changed;

@@ -35,16 +35,18 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  given queue;
   created queue;
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
   perform _check_queue_options(options);
-  created := _merge_queue_settings(
-    null, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-    retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done, keep_dead,
-    dead_letter_queue, policy, max_running, rate_limit, rate_interval, group_limit, dead_group,
-    notify, max_payload, '{}');
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
   if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
     return false;
   end if;

@@ -1,6 +1,6 @@
 -- restore_job: moves a cancelled job from history back to its queue.
 --
--- Locks:  the history row; as _resolve_dedup and _insert_restored_job.
+-- Locks:  the history row; as _resolve_key and _insert_restored_job.
 -- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
 -- Notes:  The history row is locked before the key, so that only one caller reserves the key.
 create or replace function restore_job(job_id bigint)
@@ -39,7 +39,7 @@ begin
         hint = 'Enqueue its payload into another queue.';
   end if;
   if ended.dedup_key is not null then
-    if (_resolve_dedup(target, ended.dedup_key, replaces => false, windowed => false)).id > 0 then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
       return 'duplicate';
     end if;
     perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);

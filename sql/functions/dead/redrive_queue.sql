@@ -1,6 +1,6 @@
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _enqueue_job and _clean_up_jobs.
+-- Locks:  the dead letters, skipping locked rows; as _insert_job and _clean_up_jobs.
 -- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
 --         original payload, headers, group and `options`, and otherwise the queue's current
@@ -28,6 +28,7 @@ declare
   clock constant timestamptz := _now();
   letter record;
   origin queue;
+  request job_request;
   group_key text;
   payload jsonb;
   headers jsonb;
@@ -88,7 +89,11 @@ begin
       end if;
       group_key := coalesce(
         letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
-      job_id := (_enqueue_job(origin, payload, group_key => group_key, headers => headers)).job_id;
+      request.payload := payload;
+      request.priority := 0;
+      request.group_key := group_key;
+      request.headers := headers;
+      job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
       perform _forward_side_rows(letter.id, job_id);
     end if;

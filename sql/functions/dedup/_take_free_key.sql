@@ -1,5 +1,5 @@
 -- _take_free_key: assigns a free dedup key, without a window, to a new job id and returns the id.
--- Returns null if the key may be held; the caller then uses _resolve_dedup.
+-- Returns null if the key may be held; the caller then uses _resolve_key.
 --
 -- Locks:  the key; waits for another transaction that is taking it.
 -- Raises: 40001 above READ COMMITTED if the key was taken after the snapshot.

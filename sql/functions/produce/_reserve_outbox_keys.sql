@@ -1,7 +1,7 @@
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
 --
--- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_items.
+-- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_each.
 -- Raises: as _reserve_external_id and _reserve_keys.
 -- Notes:  The caller must pass every message to enqueue, which also rejects the invalid keys that
 --         are skipped here. A message whose external id is taken reserves no dedup key.

@@ -21,7 +21,6 @@ declare
   kept_until timestamptz;
   messages jsonb[];
   message jsonb;
-  a record;
 begin
   perform _check_duration('dedup_for', dedup_for);
   if dedup_for = '0' then
@@ -50,12 +49,8 @@ begin
   where u.place = any (array(select g.place from given g join received r on r.key = g.key));
   perform _reserve_outbox_keys(target, messages);
   foreach message in array messages loop
-    a := _outbox_arguments(message -> 'options');
-    perform enqueue(
-      queue, message -> 'payload', a.priority, a.delay, a.run_at, a.max_attempts,
-      a.visibility_timeout, a.expires_in, a.retry_backoff, a.retry_factor, a.retry_delay,
-      a.retry_max_delay, a.retry_jitter, a.group_key, a.dedup_key, a.dedup_mode, a.dedup_for,
-      a.dedup_max_wait, headers => nullif(message -> 'headers', 'null'), options => a.rest);
+    perform _call_enqueue(queue, _outbox_request(
+      message -> 'payload', nullif(message -> 'headers', 'null'), message -> 'options'));
   end loop;
   return cardinality(messages)::bigint;
 end

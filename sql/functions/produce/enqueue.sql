@@ -1,14 +1,13 @@
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _reserve_external_id, then as _enqueue_job.
+-- Locks:  as _insert_job_with_options.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
 -- Notes:  PL/pgSQL initializes each expression that it reaches again in every transaction, and a
 --         PERFORM costs several times as much. An argument is therefore examined only if it was
 --         given, and _check_job is called only to raise the error.
---         _enqueue_job inserts the jobs that involve other jobs: those with a group, a link,
---         a dedup window or a key that is held, and replacements. It also inserts those with an
---         option other than keep_done.
+--         The plain insert here stores a job that involves no other job, with at most a free dedup
+--         key or a new external id. _insert_job is the general insert.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -45,8 +44,8 @@ as $$
 declare
   target queue;
   valid boolean; -- False if an optional argument is invalid, otherwise true or null.
-  alone boolean;
-  stores boolean; -- True if there are options for _store_job_options.
+  request job_request; -- Stays null for a job without further arguments.
+  plain boolean;
   lane bigint;
   clock timestamptz;
   result record;
@@ -75,71 +74,40 @@ begin
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
       dedup_max_wait, parent_id, depends_on, on_dead) > 0
   then
-    if max_attempts < 1 or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor,
-      retry_delay, retry_max_delay, retry_jitter) > 0
-    then
-      perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
-        retry_factor, retry_delay, retry_max_delay, retry_jitter);
-      visibility_timeout := _fixed_interval(visibility_timeout);
-      expires_in := _fixed_interval(expires_in);
-      retry_delay := _fixed_interval(retry_delay);
-      retry_max_delay := _fixed_interval(retry_max_delay);
-    end if;
-    if not _is_valid_key(dedup_key) or num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) > 0 then
-      perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-        timed => num_nonnulls(delay, run_at) > 0);
-    end if;
-    if not _is_valid_key(group_key) then
-      perform _check_group(group_key);
-    end if;
-    if num_nonnulls(depends_on, on_dead) > 0 then
-      perform _check_links(depends_on, on_dead);
-    end if;
+    request := row(
+      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
+      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
     if options <> '{}' then
       target := _apply_job_options(target, options);
-      stores := options - 'keep_done' <> '{}';
+      plain := options - '{keep_done,external_id}'::text[] = '{}';
     end if;
-    if target.policy <> 'standard' then
-      select * into dedup_key, group_key
-      from _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+    if target.policy <> 'standard'
+      or not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
+        on_dead) > 0
+    then
+      request := _checked_request(target, request);
     end if;
-    alone := num_nonnulls(group_key, dedup_for, parent_id, depends_on, on_dead) = 0
-      and dedup_mode is distinct from 'replace' and stores is not true;
-    if alone and dedup_key is not null then
-      job_id := _take_free_key(target.id, dedup_key);
-      alone := job_id is not null;
+    plain := (plain and dedup_mode <> 'replace') is not false
+      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
+    if plain and options ->> 'external_id' is not null then
+      job_id := case when request.dedup_key is null
+        then _take_new_external_id(target.id, options ->> 'external_id') end;
+      plain := job_id is not null;
+    elsif plain and request.dedup_key is not null then
+      job_id := _take_free_key(target.id, request.dedup_key);
+      plain := job_id is not null;
     end if;
-    if not alone then
-      if stores then
-        if options ?| '{dedup_aligned,dedup_offset}' then
-          perform _check_alignment(options, dedup_mode, dedup_for);
-        end if;
-        if options ->> 'external_id' is not null then
-          job_id := _reserve_external_id(target.id, options ->> 'external_id');
-          if job_id is not null then
-            outcome := 'existing';
-            return;
-          end if;
-        end if;
+    if not plain then
+      if options - 'keep_done' <> '{}' then
+        result := _insert_job_with_options(target, request);
+      else
+        result := _insert_job(target, request);
       end if;
-      result := _enqueue_job(
-        target, payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in,
-        retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key,
-        dedup_key, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers);
       job_id := result.job_id;
       outcome := result.outcome;
-      if stores then
-        if options ->> 'external_id' is not null then
-          perform _assign_external_id(target.id, options ->> 'external_id', job_id);
-        end if;
-        if outcome <> 'existing' then
-          perform _store_job_options(array[job_id], options);
-          if options -> 'dedup_aligned' = 'true' then
-            perform _align_window(job_id, _fixed_interval(dedup_for),
-              coalesce(_duration_option(options, 'dedup_offset'), '0'));
-          end if;
-        end if;
-      end if;
       return;
     end if;
   end if;
@@ -158,9 +126,9 @@ begin
   overriding system value
   values (
     coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
-    run_at + coalesce(expires_in, target.expires_in), expires_in, target.keep_done, dedup_key,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
+    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
+    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
+    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
   )
   returning id, 'inserted' into job_id, outcome;
   if not _no_idle_consumer(target.id) then

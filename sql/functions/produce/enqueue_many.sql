@@ -1,7 +1,6 @@
 -- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  as _insert_jobs; all dedup keys in key order, then the jobs to replace in id order.
---         With the option `items`, as _enqueue_items.
+-- Locks:  all dedup keys in key order, then as _insert_batch; or as _enqueue_each.
 -- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
@@ -40,13 +39,10 @@ declare
   items jsonb;
   keys text[];
   groups text[];
-  keeps_holder boolean;
+  shared job_request;
   holders bigint[];
   new_items bigint[];
-  k record;
-  result record;
   ids bigint[];
-  outcomes text[];
 begin
   target := _find_queue(queue);
   if payloads is null then
@@ -87,7 +83,7 @@ begin
     on_dead) > 0
   then
     if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
-      -- _batch_items checks the dedup options after each item has overridden them.
+      -- _apply_item checks the dedup options after each item has overridden them.
       perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
     else
       perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
@@ -107,45 +103,21 @@ begin
     cross join lateral _apply_policy(
       target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
   end if;
-  if items is not null then
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
-    return query
-    select * from _enqueue_items(
-      target, items, keys, payloads, priorities, delays, run_ats, headers, max_attempts,
-      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id,
-      depends_on, on_dead, options);
-    return;
-  elsif num_nonnulls(variadic keys) > 0 then
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
     -- Validate now: duplicates never reach the insert.
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
 
-    -- Keys with replacement, a window or a policy require one enqueue per item.
-    keeps_holder := coalesce(dedup_mode, 'ignore') = 'ignore'
-      and not _policy_frees_key_on_claim(target.policy);
-    if not (keeps_holder and target.policy = 'standard' and dedup_for is null) then
-      for k in
-        select * from _reserve_keys(target.id, keys, not keeps_holder,
-          windowed => dedup_for is not null and dedup_mode is distinct from 'debounce')
-      loop
-        ids[k.item] := k.holder;
-        outcomes[k.item] := 'existing';
-        if k.holder is null or not keeps_holder then
-          result := enqueue(
-            queue, payloads[k.item], priorities[k.item], delays[k.item], run_ats[k.item],
-            max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-            retry_max_delay, retry_jitter, group_keys[k.item], dedup_keys[k.item],
-            case when dedup_keys[k.item] is not null then dedup_mode end,
-            case when dedup_keys[k.item] is not null then dedup_for end,
-            case when dedup_keys[k.item] is not null then dedup_max_wait end, parent_id,
-            depends_on, on_dead, headers[k.item], options);
-          ids[k.item] := result.job_id;
-          outcomes[k.item] := result.outcome;
-        end if;
-      end loop;
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
       return query
-      select u.ordinal, u.job_id, u.outcome
-      from unnest(ids, outcomes) with ordinality u (job_id, outcome, ordinal);
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
       return;
     end if;
 
@@ -168,10 +140,7 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    ids := _insert_jobs(
-      target, payloads, priorities, delays, run_ats, headers, groups, max_attempts,
-      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter);
+    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _apply_job_replacement(parent_id) where parent_id is not null;
       perform _link_new_jobs(ids, parent_id, depends_on, on_dead);

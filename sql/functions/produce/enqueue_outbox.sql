@@ -22,7 +22,7 @@ as $$
 #variable_conflict use_variable
 declare
   source constant queue := _find_queue(outbox);
-  a record;
+  a job_request;
 begin
   if source.policy <> 'standard' then
     raise exception 'an outbox must have the policy standard'
@@ -30,18 +30,10 @@ begin
   end if;
   perform _check_queue_name(queue);
   options := coalesce(options, '{}');
-  a := _outbox_arguments(options);
+  a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _check_run_options(a.max_attempts, a.visibility_timeout, a.expires_in, a.retry_backoff,
-        a.retry_factor, a.retry_delay, a.retry_max_delay, a.retry_jitter),
-      _check_dedup(a.dedup_key, a.dedup_mode, a.dedup_for, a.dedup_max_wait,
-        timed => num_nonnulls(a.delay, a.run_at) > 0),
-      _check_group(a.group_key),
-      _apply_job_options(source, a.rest);
-    if a.rest ?| '{dedup_aligned,dedup_offset}' then
-      perform _check_alignment(a.rest, a.dedup_mode, a.dedup_for);
-    end if;
+    perform _apply_job_options(source, a.options), _checked_request(source, a);
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;

@@ -19,7 +19,7 @@ as $$
 #variable_conflict use_column
 declare
   item record;
-  job record;
+  request job_request;
   result record;
   lineage bigint[];
   queues text[];
@@ -40,22 +40,12 @@ begin
     continue when item.depth > 0 and lineage[item.depth] is null;
     place := item.place;
     perform _check_node(item.node, item.depth, max_depth);
-    select * into job
-    from jsonb_to_record(item.node) as x (
-      queue text, payload jsonb, priority integer, delay interval, run_at timestamptz,
-      max_attempts integer, visibility_timeout interval, expires_in interval, retry_backoff text,
-      retry_factor double precision, retry_delay interval, retry_max_delay interval,
-      retry_jitter numrange, group_key text, dedup_key text, dedup_mode text, dedup_for interval,
-      dedup_max_wait interval, parent_id bigint, depends_on bigint[], on_dead text, headers jsonb,
-      options jsonb);
-    queues[item.depth + 1] := coalesce(job.queue, queues[item.depth]);
-    parent_id := coalesce(lineage[item.depth], job.parent_id);
-    result := enqueue(
-      queues[item.depth + 1], coalesce(item.node -> 'payload', '{}'), job.priority, job.delay,
-      job.run_at, job.max_attempts, job.visibility_timeout, job.expires_in, job.retry_backoff,
-      job.retry_factor, job.retry_delay, job.retry_max_delay, job.retry_jitter, job.group_key,
-      job.dedup_key, job.dedup_mode, job.dedup_for, job.dedup_max_wait, parent_id, job.depends_on,
-      job.on_dead, job.headers, job.options);
+    request := jsonb_populate_record(null::job_request, item.node);
+    request.payload := coalesce(item.node -> 'payload', '{}');
+    request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+    parent_id := request.parent_id;
+    queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+    result := _call_enqueue(queues[item.depth + 1], request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];

@@ -57,11 +57,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform _merge_queue_settings(
-        q, q.max_attempts, q.visibility_timeout, q.retry_backoff, q.retry_factor, q.retry_delay,
-        q.retry_max_delay, q.retry_jitter, q.expires_in, q.keep_done, q.keep_dead, null, q.policy,
-        q.max_running, q.rate_limit, q.rate_interval, q.group_limit, q.dead_group, q.notify,
-        q.max_payload, '{}');
+      perform _apply_queue_settings(q, q, null, '{}');
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
         '{failed,max attempts exceeded,expired,parent died,queue dropped}');

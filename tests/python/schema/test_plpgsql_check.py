@@ -19,6 +19,8 @@ ACCEPTED = {
     ("_try_lock_ready", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_dead_jobs", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_dead_trees", "routine is marked as VOLATILE, should be STABLE"),
+    # The checker does not follow the fields of such a variable.
+    ("_resolve_key", 'composite OUT variable "replaced" is not single argument'),
     # Their loops exit only through RETURN.
     ("_require_live_jobs", "control reached end of function without RETURN"),
 }

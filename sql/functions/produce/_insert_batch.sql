@@ -1,4 +1,5 @@
--- _insert_jobs: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- _insert_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- `shared` has the run options of all jobs.
 --
 -- Locks:  as _register_producer, for each priority.
 -- Raises: as _check_jobs.
@@ -6,22 +7,15 @@
 --         priorities. The insert skips invalid items; _check_jobs then raises the error for the
 --         first one, which rolls back the rest.
 --         unnest is in the select list because in FROM it would copy each array to a tuple store.
-create or replace function _insert_jobs(
+create or replace function _insert_batch(
   target queue,
+  shared job_request,
   payloads jsonb[],
-  priorities integer[] default null,
-  delays interval[] default null,
-  run_ats timestamptz[] default null,
-  headers jsonb[] default null,
-  group_keys text[] default null,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  expires_in interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
 )
 returns bigint[]
 language plpgsql
@@ -47,11 +41,13 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
-  if num_nonnulls(visibility_timeout, expires_in, retry_delay, retry_max_delay) > 0 then
-    visibility_timeout := _fixed_interval(visibility_timeout);
-    expires_in := _fixed_interval(expires_in);
-    retry_delay := _fixed_interval(retry_delay);
-    retry_max_delay := _fixed_interval(retry_max_delay);
+  if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
+    shared.retry_max_delay) > 0
+  then
+    shared.visibility_timeout := _fixed_interval(shared.visibility_timeout);
+    shared.expires_in := _fixed_interval(shared.expires_in);
+    shared.retry_delay := _fixed_interval(shared.retry_delay);
+    shared.retry_max_delay := _fixed_interval(shared.retry_max_delay);
   end if;
 
   with inserted as (
@@ -62,9 +58,10 @@ begin
     )
     select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(clock, u.delay, u.run_at) + coalesce(expires_in, target.expires_in), expires_in,
-      target.keep_done, u.group_key, max_attempts, visibility_timeout, retry_backoff, retry_factor,
-      retry_delay, retry_max_delay, retry_jitter, u.headers, u.payload
+      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
+      shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
+      shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats)
