@@ -579,7 +579,7 @@ comment on column job_error.sweep_at is
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
--- it, and _repair_links deletes it.
+-- it, and _repair_job_links deletes it.
 create function _link_committed()
 returns trigger
 language plpgsql
@@ -1238,6 +1238,7 @@ comment on column group_cursor.group_key is 'The last group visited. The next ha
 --
 -- A writer that finds the row of a minute locked adds another row, so writers never wait. Readers
 -- combine the rows. A row with queue_id 0 records that all queues were sampled in that minute.
+-- A negative queue_id records that the queues up to the id -queue_id were.
 create table queue_minute (
   minute timestamptz not null,
   queue_id bigint not null,
@@ -1324,6 +1325,14 @@ create sequence last_sweep minvalue -9223372036854775807 start 0;
 
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
+
+-- sweep_cursor: the id of the queue after which the next sweep starts, or 0 to start a new pass
+-- over the queues. The value is negated if a task has reached its limit in the current pass.
+--
+-- It is a sequence so that concurrent sweeps never wait for each other.
+create sequence sweep_cursor minvalue -9223372036854775807 start 0;
+
+comment on sequence sweep_cursor is 'Where the next sweep starts. Written by sweep.';
 
 -- access_grant: the capabilities that grant_access gave, so that a migration can apply them to new
 -- functions and restore privileges that a dump left out.
@@ -1705,6 +1714,27 @@ return 'pgq_sql.' || name || '_' || 'queue'::regclass::oid::text;
 
 comment on function _setting_name is 'Private: returns the name of a session setting that belongs to this installation.';
 
+-- _budget_left: returns the rows and bytes that a maintenance task may still handle in this call.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No rows are left once the bytes are spent. A call that began under an earlier release has
+--         no budget, and is limited only by its own arguments.
+create or replace function _budget_left(task text, out n integer, out bytes bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  budget constant jsonb := coalesce(_budget() -> task, _budget());
+begin
+  bytes := coalesce(budget['bytes']::bigint, 9223372036854775807);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, 2147483647) else 0 end;
+end
+$$;
+
+comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
+
 -- _now: returns the time used for all leases, run times and watermarks.
 --
 -- Locks:  none.
@@ -1741,6 +1771,30 @@ $$;
 
 comment on function _require_read_committed is 'Private: rejects any isolation level other than READ COMMITTED. `what` names the operation in the error message.';
 
+-- _spend_budget: subtracts rows and bytes from what a maintenance task has left in this call.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before record;
+begin
+  if n > 0 and _budget() is not null then
+    before := _budget_left(task);
+    perform set_config(_setting_name('budget'), (_budget() || jsonb_build_object(
+      task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
+      'spent_at', date_part('epoch', _now())))::text, true);
+  end if;
+end
+$$;
+
+comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
+
 -- _written_by_this_xact: returns whether xmin is the current top-level transaction. It is false for
 -- a row written in a subtransaction.
 --
@@ -1753,6 +1807,21 @@ stable
 return xmin = pg_current_xact_id()::xid;
 
 comment on function _written_by_this_xact is 'Private: returns whether xmin is the current top-level transaction. It is false for a row written in a subtransaction.';
+
+-- _budget: returns the maintenance budget of the current call, or null if none is open.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each task may handle `rows` rows and `bytes` bytes, over all queues. A task that has
+--         begun has its own key, with what it has left. The value is a transaction-local setting,
+--         so a step that is rolled back costs nothing.
+create or replace function _budget()
+returns jsonb
+language sql
+stable
+return nullif(current_setting(_setting_name('budget'), true), '')::jsonb;
+
+comment on function _budget is 'Private: returns the maintenance budget of the current call, or null if none is open.';
 
 -- _locks_left: returns how many more group and limit locks a call that claims from several queues
 -- may take, or null in other calls.
@@ -3807,7 +3876,7 @@ comment on function _advance_tail is 'Private: appends the watermark that ends a
 --            find their jobs below the head, because the tail never passes them.
 --         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
 --         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
---         expired jobs: there can be many, and _expire_jobs has its own index.
+--         expired jobs: there can be many, and _expire_in_queue finds them below the head.
 create or replace function _advance_watermarks(queue_id bigint)
 returns void
 language plpgsql
@@ -4186,13 +4255,13 @@ $$;
 
 comment on function _remove_drained_lanes is 'Private: removes up to n lanes of a queue that have no jobs, and returns the count.';
 
--- _restore_lanes: adds every missing lane that has jobs.
+-- _restore_queue_lanes: adds each missing lane of a queue that has jobs.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue, or
 --         if a transaction that spans an upgrade still ran the _add_lane of release 0001.
-create or replace function _restore_lanes()
+create or replace function _restore_queue_lanes(queue_id bigint)
 returns void
 language plpgsql
 volatile
@@ -4203,11 +4272,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  used bigint := 0::bigint;
+  used bigint := _first_lane(queue_id) - 1;
 begin
   loop
     select j.lane_id into used
-    from job j where j.lane_id > used and j.lane_id > 0 order by j.lane_id limit 1;
+    from job j
+    where j.lane_id > used and j.lane_id <= _last_lane(queue_id) and j.lane_id > 0
+    order by j.lane_id
+    limit 1;
     exit when not found;
     continue when exists (select from lane l where l.id = used);
     perform _add_lane(used, bool_or(j.group_key is not null), bool_or(j.linked is true))
@@ -4216,7 +4288,7 @@ begin
 end
 $$;
 
-comment on function _restore_lanes is 'Private: adds every missing lane that has jobs.';
+comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
 
 -- _watermark: returns the current watermark of a lane, or no row if it has none.
 --
@@ -8351,7 +8423,7 @@ comment on function _forward_side_rows is 'Private: passes the side rows of a de
 --         to 256 MB, and building a value needs more stack than parsing it.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
---         descendant may still finish; otherwise _repair_links dead-letters it.
+--         descendant may still finish; otherwise _repair_job_links dead-letters it.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -11690,7 +11762,7 @@ $$;
 comment on function _find_schedule is 'Private: locks and returns the schedule with the given name.';
 
 -- _fire_due_schedules: enqueues up to n jobs for due schedules. A null queue_id means all queues.
--- unfinished is true if the call made progress and stopped at its limit.
+-- unfinished is true if it stopped at n or at the call's budget, unless every tick was blocked.
 --
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
@@ -11719,8 +11791,13 @@ declare
   due schedule;
   tried integer := 0;
   blocked integer := 0;
+  allowed constant record := _budget_left('schedules');
+  spent bigint := 0::bigint;
+  size bigint;
+  fired bigint;
   detail text;
 begin
+  n := least(n, allowed.n);
   enqueued := 0::bigint;
   for due in
     select * from (
@@ -11738,17 +11815,20 @@ begin
       select s.*
       from schedule s
       where s.due_at <= until
-        and s.queue = any (array(
-          select distinct a.queue from schedule a where _fire_due_schedules.queue_id is null))
+        and _fire_due_schedules.queue_id is null
       order by s.due_at
       limit n
       for update of s skip locked
     ) all_queues
   loop
-    exit when enqueued >= n;
+    exit when enqueued >= n or spent >= allowed.bytes;
     tried := tried + 1;
+    size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
     begin
-      enqueued := enqueued + _fire_schedule(due, until, n - enqueued::integer);
+      fired := _fire_schedule(
+        due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
+      enqueued := enqueued + fired;
+      spent := spent + fired * size;
     exception
     when lock_not_available then
       blocked := blocked + 1;
@@ -11760,11 +11840,13 @@ begin
       where s.name = due.name;
     end;
   end loop;
-  unfinished := greatest(tried, enqueued) >= n and blocked < tried;
+  perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  unfinished := n = 0
+    or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
 end
 $$;
 
-comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if the call made progress and stopped at its limit.';
+comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
 
 -- _fire_schedule: enqueues up to n jobs for the due ticks of a schedule, and returns the count.
 --
@@ -15903,6 +15985,7 @@ comment on function _check_counts is 'Private: validates `counts` of report_work
 -- Raises: nothing under READ COMMITTED.
 -- Notes:  All queues are sampled, so that a queue without a worker has a series too. The lock only
 --         saves work: readers take the larger of two samples.
+--         A call stops after 1,000 queues or a million jobs, and the minute's next call continues.
 create or replace function _sample_queues()
 returns void
 language plpgsql
@@ -15916,6 +15999,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  last_id bigint;
+  next_id bigint;
+  sample record;
+  jobs bigint := 0::bigint;
 begin
   if exists (select from queue_minute m where m.minute = this_minute and m.queue_id = 0)
     or not pg_try_advisory_xact_lock(
@@ -15923,15 +16010,25 @@ begin
   then
     return;
   end if;
-  perform _add_to_series(0, clock, '{"backlog": 0}');
-  perform _add_to_series(q.id, clock, to_jsonb(b))
-  from queue q
-  cross join lateral _backlog(q.id, 100000, clock) b
-  where q.current and b.backlog > 0;
+  select coalesce(-min(m.queue_id), 0) into last_id
+  from queue_minute m where m.minute = this_minute and m.queue_id < 0;
+  for sampled in 0..1000 loop
+    select q.id into next_id from queue q where q.id > last_id and q.current order by q.id limit 1;
+    exit when next_id is null or sampled = 1000 or jobs >= 1000000;
+    last_id := next_id;
+    sample := _backlog(last_id, 100000, clock);
+    if sample.backlog > 0 then
+      perform _add_to_series(last_id, clock, to_jsonb(sample));
+      jobs := jobs + sample.backlog;
+    end if;
+  end loop;
+  perform _add_to_series(
+    case when next_id is null then 0 else -last_id end, clock, '{"backlog": 0}');
   delete from worker_report w
   where w.instance = any (array(
     select o.instance from worker_report o
     where o.last_seen_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+    limit 1000
     for update skip locked));
 end
 $$;
@@ -17508,7 +17605,8 @@ as $$
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -18913,9 +19011,9 @@ comment on function job_moved_to is
   'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
   'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
 
--- _begin_sweep: validates a call of sweep or sweep_queue, and repairs lanes and schedules.
+-- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
 --
--- Locks:  as _restore_lanes and _forget_lost_jobs.
+-- Locks:  as _forget_lost_jobs.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
 create or replace function _begin_sweep(caller text, n integer)
 returns void
@@ -18929,21 +19027,41 @@ begin
       using errcode = '22023';
   end if;
   perform _require_read_committed(caller);
-  perform _restore_lanes();
+  perform set_config(_setting_name('budget'),
+    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
   perform _forget_lost_jobs();
 end
 $$;
 
-comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, and repairs lanes and schedules.';
+comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
--- _expire_jobs: dead-letters up to n expired jobs of any queue and returns their number.
+-- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
+-- of one queue, has reached its limit in this call.
 --
--- Locks:  the job rows (SKIP LOCKED), oldest first; as _add_to_series and _dead_letter_jobs.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A session
---         therefore continues from its previous scan (_expiry_cursor), less three seconds for open
---         producers. It scans from the start once a minute, or if `whole` is true.
-create or replace function _expire_jobs(n integer, whole boolean)
+-- Notes:  Unparks do not count, because the unpark of a locked job is deferred again.
+create or replace function _budget_is_spent()
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
+end
+$$;
+
+comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
+
+-- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
+-- returns their number.
+--
+-- Locks:  as _add_to_series and _dead_letter_jobs. The caller has locked the job rows.
+-- Raises: nothing.
+create or replace function _dead_letter_expired(ids bigint[])
 returns bigint
 language plpgsql
 volatile
@@ -18952,32 +19070,11 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
-set extra_float_digits = 1
 as $$
 declare
   clock constant timestamptz := _now();
-  since timestamptz := to_timestamp(_expiry_cursor(1));
-  full_scan_at double precision := _expiry_cursor(2);
-  ids bigint[];
-  last timestamptz;
 begin
-  if whole or not coalesce(full_scan_at - date_part('epoch', clock) between 0 and 60, false) then
-    since := '-infinity';
-    full_scan_at := date_part('epoch', clock) + 60;
-  end if;
-  select array_agg(x.id), max(x.expires_at) into ids, last
-  from (
-    select j.id, j.expires_at from job j
-    where j.expires_at >= since and j.expires_at <= clock
-    order by j.expires_at
-    limit n
-    for update skip locked
-  ) x;
-  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
-    else coalesce(last, since) end;
-  perform set_config(
-    concat('pgq_sql.expired_', 'queue'::regclass::oid),
-    array[date_part('epoch', since), full_scan_at]::text, false);
+  ids := _jobs_within_budget('expiry', ids);
   if ids is null then
     return 0::bigint;
   end if;
@@ -18989,13 +19086,19 @@ begin
 end
 $$;
 
-comment on function _expire_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
+comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
--- _expire_queue_jobs: dead-letters up to n expired jobs of one queue and returns their number.
+-- _expire_in_queue: dead-letters up to n expired jobs of one queue and returns their number.
 --
--- Locks:  as _expire_jobs.
+-- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
 -- Raises: nothing.
-create or replace function _expire_queue_jobs(queue_id bigint, n integer)
+-- Notes:  All queues share the index job_expires, so the function reads only its latest entries:
+--         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
+--         A claim searches between tail and head, where _advance_watermarks leaves expired jobs. It
+--         also does so once a minute, for jobs that had expired before they were committed.
+--         A claim also expires the jobs that become its queue's dead letters (_expires_for).
+--         `whole` searches all of each lane, and ignores _expiry_checked_at.
+create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
 volatile
@@ -19007,22 +19110,96 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  ids constant bigint[] := array(
-    select j.id from job j
-    where j.expires_at <= clock and _queue_of(j.lane_id) = queue_id
-    order by j.expires_at
-    limit n
-    for update skip locked);
+  checked_at constant timestamptz :=
+    case when whole then '-infinity' else _expiry_checked_at(queue_id, clock) end;
+  entries constant bigint := case when whole then greatest(10::bigint * n, 100) else 100 end;
+  ids bigint[];
+  crowded boolean;
+  expired bigint := 0::bigint;
 begin
-  if cardinality(ids) = 0 then
-    return 0::bigint;
+  select
+    coalesce(array_agg(x.id) filter (where case when whole then _queue_of(x.lane_id) = queue_id
+      else _expires_for(queue_id, x.lane_id) end), '{}'),
+    count(*) > entries
+  into ids, crowded
+  from (
+    select j.id, j.lane_id from job j
+    where j.expires_at between checked_at - interval '3 seconds' and clock
+    order by j.expires_at desc
+    limit entries + 1
+  ) x;
+  if cardinality(ids) < n and (crowded or isfinite(checked_at)
+    and date_bin('1 minute', clock, 'epoch') > checked_at)
+  then
+    -- IS TRUE keeps the planner from using job_expires.
+    ids := ids || array(
+      select e.id
+      from (
+        select distinct i.id from lane i
+        where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+      ) l
+      left join _watermark(l.id) m on not whole
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and (j.run_at, j.id)
+            < (coalesce(m.head, 'infinity'), coalesce(m.head_id, 9223372036854775807))
+          and (j.expires_at <= clock) is true
+        order by j.run_at, j.id
+        limit n
+      ) e
+      where whole or m.head is not null
+      limit n);
   end if;
-  perform _add_to_series(queue_id, clock, jsonb_build_object('dead', cardinality(ids)));
-  return _dead_letter_jobs(ids, 'expired');
+  if cardinality(ids) > 0 then
+    expired := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (ids) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n
+      for update skip locked));
+  end if;
+  if crowded and expired > 0 and not whole then
+    -- More may lie beyond the head, so the next claim must continue.
+    perform _spend_budget('expiry', n);
+  elsif (_budget_left('expiry')).n > 0 then
+    perform _record_expiry_check(queue_id, clock);
+  end if;
+  return expired;
 end
 $$;
 
-comment on function _expire_queue_jobs is 'Private: dead-letters up to n expired jobs of one queue and returns their number.';
+comment on function _expire_in_queue is 'Private: dead-letters up to n expired jobs of one queue and returns their number.';
+
+-- _expire_oldest_jobs: dead-letters up to n expired jobs of any queue and returns their number.
+--
+-- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
+-- Raises: nothing.
+create or replace function _expire_oldest_jobs(n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return _dead_letter_expired(array(
+    select j.id from job j
+    where j.expires_at <= clock
+    order by j.expires_at
+    limit n
+    for update skip locked));
+end
+$$;
+
+comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane.
@@ -19086,20 +19263,141 @@ $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
 
--- _expiry_cursor: returns this session's state for _expire_jobs, as Unix time. Element 1 is where
--- the next scan starts, and element 2 is when the next full scan is due.
+-- _expires_for: returns whether the claims of a queue expire the jobs of a lane: those of the queue
+-- itself, and those that become its dead letters, in case only it has a consumer.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _expiry_cursor(which integer)
-returns double precision
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane: those of the queue itself, and those that become its dead letters, in case only it has a consumer.';
+
+-- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
+-- -infinity if it has not, or if the clock was set back.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
+--         therefore continues from this time, less three seconds for open producers.
+create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
+returns timestamptz
 language sql
 stable
-return (nullif(
-  current_setting(concat('pgq_sql.expired_', 'queue'::regclass::oid), true), ''
-)::double precision[])[which];
+return coalesce(nullif(least(
+  to_timestamp(
+    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
+  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
 
-comment on function _expiry_cursor is 'Private: returns this session''s state for _expire_jobs, as Unix time. Element 1 is where the next scan starts, and element 2 is when the next full scan is due.';
+comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
+
+-- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _job_bytes(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce((
+    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
+      + coalesce(_json_bytes(j.progress), 0)
+    from job j where j.id = job_id), 0);
+end
+$$;
+
+comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
+
+-- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
+-- order, and charges them to its budget.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The job that exceeds the budget is included, so that every call makes progress.
+--         A job's descendants die with it and are charged too. If they alone exceed the budget of a
+--         claim, the claim leaves the job to sweep. It then measures no further tree.
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
+
+comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
 
 -- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
 -- has just done so.
@@ -19179,12 +19477,54 @@ return coalesce(nullif(
 
 comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
 
+-- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys.
+-- It starts after the given id, and continues with the lowest id when it has reached the highest.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
+create or replace function _next_queues(after bigint, n bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := '{}'::bigint[];
+  previous bigint := after;
+  wrapped boolean := false;
+begin
+  while cardinality(ids) < n loop
+    previous := least(
+      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
+      (select _queue_of(j.lane_id) from job j
+       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
+      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
+    exit when wrapped and (previous <= after) is not true;
+    if previous is null then
+      wrapped := true;
+      previous := 0;
+    else
+      ids := ids || previous;
+    end if;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
+
 -- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false if the session has not run _expire_jobs for about ten seconds, which keeps
---         the range of job_expires short.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if more jobs
+--         have expired in all queues than _expire_in_queue reads.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -19196,16 +19536,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := to_timestamp(_expiry_cursor(1));
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
 begin
   return exists (
     select
     from queue q
     where q.id = _nothing_to_sweep.queue_id
       and q.current
-      and since between clock - interval '13 seconds' and clock
+      and current_setting(_setting_name('errors_swept'), true)
+        = floor(date_part('epoch', clock) / 60)::bigint::text
       and not exists (
-        select from job j where j.expires_at between since and clock
+        select
+        from (
+          select j.lane_id from job j where j.expires_at between since and clock limit 101
+        ) e
+        having count(*) > 100 or bool_or(_expires_for(q.id, e.lane_id))
         union all
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
@@ -19224,12 +19569,41 @@ $$;
 
 comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
 
+-- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
+-- each task.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
+--         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
+--         after it last used the old one.
+create or replace function _open_claim_budget()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
+begin
+  if (_budget() -> 'statement' = statement
+    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
+  ) is not true then
+    perform set_config(_setting_name('budget'),
+      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+  end if;
+end
+$$;
+
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
+
 -- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
 --
 -- Locks:  the dead_job rows (SKIP LOCKED); as _delete_links.
 -- Raises: nothing.
 -- Notes:  A dead job that blocks its group is never purged. The longest duration means forever,
 --         because intervals are finite before PostgreSQL 17.
+--         The call's budget is charged the stored size, because a deletion does not decompress.
 create or replace function _purge_dead_jobs(target queue, n integer)
 returns bigint
 language plpgsql
@@ -19242,24 +19616,35 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  allowed constant record := _budget_left('dead');
   purged bigint;
+  bytes bigint;
   ids bigint[];
 begin
-  with removed as (
-    delete from dead_job d
-    where d.id = any (array(
-      select x.id from dead_job x
-      where x.queue_id = target.id
-        and x.dead_at < case when target.keep_dead < interval '9007199254740 ms'
-          then clock - target.keep_dead else '-infinity' end
-        and not x.blocks
-      order by x.dead_at
-      limit n
-      for update skip locked
-    ))
+  with due as (
+    select x.id, x.dead_at,
+      pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+    from dead_job x
+    where x.queue_id = target.id
+      and x.dead_at < case when target.keep_dead < interval '9007199254740 ms'
+        then clock - target.keep_dead else '-infinity' end
+      and not x.blocks
+    order by x.dead_at
+    limit least(n, allowed.n)
+    for update skip locked
+  ), taken as (
+    select u.id, u.size
+    from (select *, sum(size) over (order by dead_at, id) - size as before from due) u
+    where u.before < allowed.bytes
+  ), removed as (
+    delete from dead_job d where d.id = any (array(select t.id from taken t))
     returning d.id, d.linked
   )
-  select count(*), array_agg(r.id) filter (where r.linked) into purged, ids from removed r;
+  select count(*), (select sum(t.size)::bigint from taken t),
+    array_agg(r.id) filter (where r.linked)
+  into purged, bytes, ids
+  from removed r;
+  perform _spend_budget('dead', purged, bytes);
   perform _delete_links(ids);
   return purged;
 end
@@ -19352,36 +19737,18 @@ $$;
 
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
 
--- _queues_to_sweep: returns the ids of the queues that have lanes, dead jobs or dedup keys.
+-- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
-create or replace function _queues_to_sweep()
-returns setof bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  previous bigint := 0::bigint;
-begin
-  loop
-    previous := least(
-      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
-      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
-      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
-    exit when previous is null;
-    return next previous;
-  end loop;
-end
-$$;
+create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(_setting_name('expiry') || '_' || queue_id::text,
+  floor(date_part('epoch', clock))::bigint::text, false);
 
-comment on function _queues_to_sweep is 'Private: returns the ids of the queues that have lanes, dead jobs or dedup keys.';
+comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
 
 -- _record_suspects: records which of these jobs with expired leases must run apart.
 --
@@ -19453,17 +19820,18 @@ $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
 
--- _repair_links: removes stale links and repairs the jobs that they affect. It handles up to n of
--- each kind and returns the number of jobs repaired.
+-- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
+-- of each kind and returns the number of jobs repaired.
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
 -- Raises: nothing.
 -- Notes:  1. Delete tombstones if no transaction that used depends_on is open.
 --         2. Dead-letter live children of jobs that died in the last day. These were locked when
---            the parent died.
+--            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
+--            queues, and the parents that step 3 checks.
 --         3. As a safeguard, check the oldest links and others from a random position. Delete the
 --            links of missing jobs, and unpark jobs that wait for a missing job.
-create or replace function _repair_links(n integer)
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
 volatile
@@ -19482,6 +19850,13 @@ declare
   start constant bigint := (
     select (random() * l.job_id)::bigint
     from link l where l.job_id > 0 order by l.job_id desc limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
   orphans bigint[];
   gone bigint[];
   awaited bigint[];
@@ -19490,28 +19865,6 @@ begin
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
     delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
-  end if;
-
-  orphans := array(
-    select j.id
-    from _queues_to_sweep() q (id)
-    cross join lateral (
-      select d.id, d.linked
-      from dead_job d
-      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
-      order by d.dead_at desc
-      limit n
-    ) d
-    cross join lateral (
-      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
-    ) l
-    cross join lateral (
-      select x.id from job x where x.id = l.on_id for update skip locked
-    ) j
-    where d.linked
-    limit n);
-  if cardinality(orphans) > 0 then
-    perform _dead_letter_jobs(orphans, 'parent died');
   end if;
 
   with recursive waiting (id) as (
@@ -19527,21 +19880,47 @@ begin
   )
   select
     array_agg(w.id) filter (where j.id is null and d.id is null),
-    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null)
-  into gone, awaited
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
   from (select x.id from waiting x where x.id is not null limit n) w
   left join lateral (
     select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
   ) j on true
-  left join lateral (select x.id from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
   left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
   perform _delete_links(gone);
   perform _unpark_dependents(awaited);
-  return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;
 
-comment on function _repair_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
+comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
 
 -- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
 --
@@ -19552,7 +19931,7 @@ comment on function _repair_links is 'Private: removes stale links and repairs t
 -- Notes:  Unless the lanes are idle and there is nothing else to sweep:
 --         1. Advance the watermarks, because the sweep scans below them.
 --         2. Stop unless sweep_due is true or a lane is due.
---         3. Sweep the queue and fire its schedules.
+--         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
 --         This order lets the first claim after any pause recover an expired lease.
 --         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
 --         snapshot does not see. Such callers depend on other claims or on sweep.
@@ -19585,6 +19964,7 @@ begin
   end if;
   begin
     if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
       return false;
     end if;
   exception when others then
@@ -19604,6 +19984,7 @@ begin
         and not m.sweep_at between clock and clock + interval '1 hour'))
     and _try_sweep_lock(queue_id, floor(until))
   then
+    perform _open_claim_budget();
     begin
       unfinished := _sweep_batch(queue_id, 1000);
     exception when others then
@@ -19680,15 +20061,16 @@ $$;
 
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions and slots that delay vacuum.';
 
--- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at the limit n.
+-- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
 -- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
 --         _sweep_external_ids.
 -- Raises: nothing.
 -- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
 --         The unpark of a locked job is deferred again, so that task continues only if it shrinks.
---         A session sweeps errors once a minute, because the scan passes all deleted errors that a
---         held snapshot can see.
+--         Errors, run limits and external ids are not indexed by queue, so it checks at most
+--         100 of each. A session does so once a minute, because the scan passes all deleted rows
+--         that a held snapshot can see.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -19705,18 +20087,21 @@ declare
   errors_swept constant text := _setting_name('errors_swept');
   this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
-  removed integer;
-  swept record;
+  batch constant integer := least(n, 100);
 begin
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
     perform _park_group_backlog(target, 100);
   end if;
-  removed := _remove_drained_lanes(queue_id, n);
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
-  swept := _sweep_queue(queue_id, n);
+  perform _sweep_queue(queue_id, n);
   if current_setting(errors_swept, true) is distinct from this_minute then
-    if _sweep_errors(n) or _sweep_run_limits(n) or _sweep_external_ids(n) then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', batch);
+    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);
@@ -19726,19 +20111,18 @@ begin
       return true;
     end if;
   end if;
-  return n <= greatest(
-    removed, swept.recovered + swept.exhausted + swept.late, swept.expired, swept.purged);
+  return _budget_is_spent();
 end
 $$;
 
-comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at the limit n.';
+comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
 
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
 -- Raises: nothing.
 -- Notes:  Such jobs come from producers that committed after drop_queue. Their lanes are
---         deleted too; if jobs remain, the next sweep restores them (_restore_lanes).
+--         deleted too; if jobs remain, a later sweep restores them (_restore_queue_lanes).
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -19762,6 +20146,7 @@ begin
     limit n
     for update skip locked
   ) x;
+  ids := _jobs_within_budget('dropped', ids);
   perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
@@ -19775,10 +20160,11 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 -- Raises: nothing.
 -- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
 --         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
---         clock was set back. Jobs past expires_at are left to _expire_jobs.
+--         clock was set back. Jobs past expires_at are left to _expire_in_queue.
 --         1. Lock and classify up to n jobs in one statement, which excludes any that are
 --            concurrently acked, claimed or renewed.
 --         2. Record each expired lease as an error, and dead-letter the jobs with no attempt left.
+--            Those beyond the call's budget stay as they are.
 --         3. Give the others a new run_at, above the head. An expired lease uses its attempt,
 --            and may make the job a suspect. A job that reached max_run_time gets its backoff
 --            instead.
@@ -19862,6 +20248,10 @@ begin
     ) l
   ) x;
 
+  if out_of_attempts is not null then
+    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
+    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  end if;
   if failed is not null then
     errors := _expiry_errors(failed);
     overdue := array(
@@ -19899,7 +20289,8 @@ begin
   end if;
 
   -- test point: sweep tail
-  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
+  perform _advance_tail(lane_id, last, horizon, clock,
+    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -19909,7 +20300,8 @@ comment on function _sweep_lane is 'Private: recovers a lane''s expired leases a
 --
 -- Locks:  as _sweep_lane.
 -- Raises: nothing.
--- Notes:  Handles at most n jobs in each lane that is due, or with `whole` in every lane.
+-- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
+--         down until the call's budget is spent. n limits the jobs of each lane.
 create or replace function _sweep_lanes(
   queue_id bigint,
   n integer,
@@ -19948,7 +20340,10 @@ begin
       or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
     order by l.id desc
   loop
+    n := least(n, (_budget_left('leases')).n);
+    exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
+    perform _spend_budget('leases', swept.recovered + swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
@@ -19966,9 +20361,9 @@ comment on function _sweep_lanes is 'Private: recovers expired leases and late c
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
 -- Raises: nothing.
--- Notes:  n limits each lane and each task. sweep passes `whole`, which scans every lane from its
---         start and checks all groups for unused slots. Its callers choose which jobs to expire.
---         Without `whole`, this function dead-letters expired jobs of any queue.
+-- Notes:  n and the call's budget (_budget) limit each task. sweep passes `whole`, which scans
+--         every lane from its start and checks groups for unused slots. Its callers choose which
+--         jobs to expire. Without `whole`, this function dead-letters the queue's expired jobs.
 create or replace function _sweep_queue(
   queue_id bigint,
   n integer,
@@ -19991,18 +20386,23 @@ as $$
 #variable_conflict use_column
 declare
   target queue;
+  keys bigint;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
   if recovered + exhausted > 0 then
     perform _add_to_series(
       queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
   end if;
-  expired := case when whole then 0::bigint else _expire_jobs(n, whole) end;
+  expired := case when whole then 0::bigint
+    else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
-  purged := _purge_dead_jobs(target, n) + _sweep_keys(queue_id, n, whole);
+  keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
+  perform _spend_budget('keys', keys);
+  purged := _purge_dead_jobs(target, n) + keys;
 
+  n := least(n, (_budget_left('unparks')).n);
   if whole and target.current and exists (
     select from lane l
     where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
@@ -20010,6 +20410,7 @@ begin
     perform _defer_group_unparks(target, n);
   end if;
   stranded := _retry_unparks(queue_id, n);
+  perform _spend_budget('unparks', stranded);
 end
 $$;
 
@@ -20050,6 +20451,36 @@ end
 $$;
 
 comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
+
+-- _sweep_whole_queue: runs the steps that sweep and sweep_queue share for one queue, and returns
+-- the counts of _sweep_queue.
+--
+-- Locks:  as _remove_drained_lanes, _advance_watermarks and _sweep_queue.
+-- Raises: nothing.
+create or replace function _sweep_whole_queue(
+  queue_id bigint,
+  n integer,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out purged bigint,
+  out stranded bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _restore_queue_lanes(queue_id);
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  perform _advance_watermarks(queue_id);
+  select s.recovered, s.exhausted, s.late, s.purged, s.stranded
+  into recovered, exhausted, late, purged, stranded
+  from _sweep_queue(queue_id, n, whole => true) s;
+end
+$$;
+
+comment on function _sweep_whole_queue is 'Private: runs the steps that sweep and sweep_queue share for one queue, and returns the counts of _sweep_queue.';
 
 -- _try_sweep_lock: returns whether a claim may sweep a queue in the given second of Unix time.
 --
@@ -20349,7 +20780,7 @@ comment on function reserve_sweep is
   'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
   'call again. Errors: 22023.';
 
--- sweep: runs bounded maintenance on every queue and removes expired history.
+-- sweep: runs bounded maintenance on the queues in turn and removes expired history.
 --
 -- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
@@ -20358,8 +20789,13 @@ comment on function reserve_sweep is
 --         It scans each lane from its start, to find jobs enqueued after the clock was set back.
 --         While a snapshot is held, that scan passes every job finished since, so call it about
 --         once a minute.
---         A task that reaches its limit makes the next sweep due at once. So does any removal of
---         history, whose count is in days. stranded does not, because it can count a job again.
+--         It visits up to greatest(n, 100) queues, starting after sweep_cursor. The next call
+--         starts after the first queue in which a task reached its limit, so that one queue cannot
+--         use up every budget.
+--         Work is left if a task reached its limit, if the pass over the queues is incomplete, or
+--         if history was removed, whose count is in days. stranded is no sign of remaining work,
+--         because it can count a job again.
+--         The count of `unfinished` is n, because older callers repeat while any count reaches n.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -20372,73 +20808,91 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_queues constant integer := greatest(n, 100);
+  start bigint := 0::bigint;
+  queue_ids bigint[];
+  covers_all boolean;
   target_id bigint;
+  stopped_at bigint;
   swept record;
   recovered bigint := 0::bigint;
   exhausted bigint := 0::bigint;
   late bigint := 0::bigint;
-  expired bigint := 0::bigint;
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
-  fired bigint;
+  expired bigint;
+  fired record;
   history bigint;
-  lanes_removed integer;
-  queue_expired bigint;
-  queue_dropped bigint;
-  unfinished boolean := false;
+  next_start bigint;
+  unfinished boolean;
   recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
   begin
     perform _record_sweep();
+    select c.last_value into start from sweep_cursor c;
   exception when undefined_table or undefined_function then
     -- A downgrade has committed since this call began. From here on, it would wait for the call.
     recorded := false;
   end;
-  for target_id in select * from _queues_to_sweep() loop
-    lanes_removed := _remove_drained_lanes(target_id, n);
-    perform _advance_watermarks(target_id);
-    swept := _sweep_queue(target_id, n, whole => true);
+  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
+  covers_all := cardinality(queue_ids) <= max_queues;
+  queue_ids := queue_ids[:max_queues];
+  foreach target_id in array queue_ids loop
+    swept := _sweep_whole_queue(target_id, n);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
-    queue_expired := _expire_jobs(n, whole => true);
-    expired := expired + queue_expired;
     purged := purged + swept.purged;
     stranded := stranded + swept.stranded;
-    queue_dropped := case when exists (select from queue q where q.id = target_id and q.current)
-      then 0 else _sweep_dropped_queue(target_id, n) end;
-    dropped := dropped + queue_dropped;
-    unfinished := unfinished or n <= greatest(lanes_removed,
-      swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
+    if not exists (select from queue q where q.id = target_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
+    end if;
+    if stopped_at is null and _budget_is_spent() then
+      stopped_at := target_id;
+    end if;
   end loop;
-  unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
-      _sweep_suspects(n)]);
-  stranded := stranded + _repair_links(n);
+  next_start := case
+    when stopped_at is not null then -stopped_at
+    when covers_all or target_id <= abs(start) then 0
+    when start < 0 then -target_id
+    else target_id end;
+
+  expired := _expire_oldest_jobs(n);
+  unfinished := true = any (array[
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
-  fired := (_fire_due_schedules(n)).enqueued;
+  fired := _fire_due_schedules(n);
   history := _sweep_history();
-  if recorded and (unfinished or fired >= n or history > 0) then
-    perform _record_sweep(unfinished => true);
+  unfinished := unfinished or fired.unfinished or history > 0;
+  if recorded then
+    perform setval('sweep_cursor', next_start);
+    if unfinished then
+      perform _record_sweep(unfinished => true);
+    end if;
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
     ('history', history);
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
 
 comment on function sweep is
-  'Runs maintenance on every queue. n limits the jobs per lane, the expired, purged and dropped '
-  'jobs per queue, and the jobs fired. Returns a count for each task: recovered (lease expired; '
+  'Runs maintenance on every queue. For the whole call, n limits the rows of each task, and n '
+  'times 64 KiB their size. A call visits up to n queues, but at least 100, and the next call '
+  'continues with the others. Returns a count for each task: recovered (lease expired; '
   'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
   'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
   'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
   'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
   'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. Also samples the backlogs for queue_series, and records its start for '
+  'may add tasks. If n is positive and work may be left, a last row has the task unfinished and '
+  'the count n; call again. Also samples the backlogs for queue_series, and records its start for '
   'reserve_sweep. Errors: 22023, 25001.';
 
 -- sweep_queue: runs bounded maintenance on one queue.
@@ -20460,16 +20914,18 @@ declare
   target_id constant bigint := (_find_queue(queue)).id;
   expired bigint;
   swept record;
+  fired record;
 begin
   perform _begin_sweep('sweep_queue', n);
-  perform _remove_drained_lanes(target_id, n);
-  perform _advance_watermarks(target_id);
-  swept := _sweep_queue(target_id, n, whole => true);
-  expired := _expire_queue_jobs(target_id, n);
+  swept := _sweep_whole_queue(target_id, n);
+  expired := _expire_in_queue(target_id, n, whole => true);
+  fired := _fire_due_schedules(n, target_id);
   return query values
     ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
-    ('fired', (_fire_due_schedules(n, target_id)).enqueued);
+    ('fired', fired.enqueued);
+  return query
+  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
 end
 $$;
 
@@ -22500,7 +22956,7 @@ declare
       (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
     from (
       select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 1000
+      where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
 begin
   perform _check_queue_list(queues);

@@ -99,7 +99,10 @@ class Extension:
 
 @dataclass(frozen=True, slots=True)
 class Swept:
-    """A maintenance task of `sweep` and the number of items that it processed."""
+    """A maintenance task of `sweep` and the number of items that it processed.
+
+    A last item with the task "unfinished" means that work may be left.
+    """
 
     task: str
     count: int

@@ -10,7 +10,7 @@
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
--- it, and _repair_links deletes it.
+-- it, and _repair_job_links deletes it.
 create function _link_committed()
 returns trigger
 language plpgsql

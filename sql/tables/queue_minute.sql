@@ -2,6 +2,7 @@
 --
 -- A writer that finds the row of a minute locked adds another row, so writers never wait. Readers
 -- combine the rows. A row with queue_id 0 records that all queues were sampled in that minute.
+-- A negative queue_id records that the queues up to the id -queue_id were.
 create table queue_minute (
   minute timestamptz not null,
   queue_id bigint not null,

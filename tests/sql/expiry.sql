@@ -39,7 +39,8 @@ select is(
    cross join lateral (select * from mark m where m.lane_id = j.lane_id order by m.seq desc limit 1) m
    where (j.run_at, j.id) >= (m.head, m.head_id) and j.expires_at is not null),
   0::bigint, 'the watermark passes the remaining expired jobs');
-select pg_temp.later('0.1 s'), pg_temp.take('q'), pg_temp.later('0.1 s'), pg_temp.take('q');
+select pg_temp.later('0.1 s'), pg_temp.take('q');
+select pg_temp.later('0.1 s'), pg_temp.take('q');
 select is((select count(*) from jobs where payload = '"old"'), 0::bigint,
   'the next claims dead-letter the rest immediately');
 select is((select count(*) from dead_jobs where reason = 'expired'), 2500::bigint,

@@ -6,7 +6,7 @@ set local search_path = pgq_sql, tap, public;
 select plan(6);
 select create_queue('other'), create_queue('q', keep_dead => '9007199254740 ms');
 create function pg_temp.counts(queue text) returns jsonb language sql as $$
-  select jsonb_object_agg(task, count) from sweep_queue(queue, 1) where count > 0 $$;
+  select jsonb_object_agg(task, count) from sweep_queue(queue, 2) where count > 0 $$;
 select enqueue(queue), pg_temp.take(queue), enqueue(queue, expires_in => '1h') from
   unnest('{other,q}'::text[]) queue;
 select set_config('test.ahead', '2 h', true);

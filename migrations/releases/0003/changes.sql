@@ -366,6 +366,64 @@ $$;
 
 comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
 
+create or replace function _begin_sweep(caller text, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n is null or n < 0 then
+    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
+      using errcode = '22023';
+  end if;
+  perform _require_read_committed(caller);
+  perform set_config(_setting_name('budget'),
+    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _forget_lost_jobs();
+end
+$$;
+
+comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
+
+create or replace function _budget()
+returns jsonb
+language sql
+stable
+return nullif(current_setting(_setting_name('budget'), true), '')::jsonb;
+
+comment on function _budget is 'Private: returns the maintenance budget of the current call, or null if none is open.';
+
+create or replace function _budget_is_spent()
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
+end
+$$;
+
+comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
+
+create or replace function _budget_left(task text, out n integer, out bytes bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  budget constant jsonb := coalesce(_budget() -> task, _budget());
+begin
+  bytes := coalesce(budget['bytes']::bigint, 9223372036854775807);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, 2147483647) else 0 end;
+end
+$$;
+
+comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
+
 create or replace function _call_enqueue(
   queue text,
   r job_request,
@@ -984,6 +1042,33 @@ $$;
 
 comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
 
+create or replace function _dead_letter_expired(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  ids := _jobs_within_budget('expiry', ids);
+  if ids is null then
+    return 0::bigint;
+  end if;
+  perform _add_to_series(_queue_of(j.lane_id), clock, jsonb_build_object('dead', count(*)))
+  from job j
+  where j.id = any (ids)
+  group by _queue_of(j.lane_id);
+  return _dead_letter_jobs(ids, 'expired');
+end
+$$;
+
+comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
+
 create or replace function _defer_suspects(job_ids bigint[], worker text)
 returns bigint[]
 language plpgsql
@@ -1403,7 +1488,7 @@ begin
 end
 $$;
 
-create or replace function _expire_jobs(n integer, whole boolean)
+create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
 volatile
@@ -1412,42 +1497,125 @@ set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
-set extra_float_digits = 1
 as $$
 declare
   clock constant timestamptz := _now();
-  since timestamptz := to_timestamp(_expiry_cursor(1));
-  full_scan_at double precision := _expiry_cursor(2);
+  checked_at constant timestamptz :=
+    case when whole then '-infinity' else _expiry_checked_at(queue_id, clock) end;
+  entries constant bigint := case when whole then greatest(10::bigint * n, 100) else 100 end;
   ids bigint[];
-  last timestamptz;
+  crowded boolean;
+  expired bigint := 0::bigint;
 begin
-  if whole or not coalesce(full_scan_at - date_part('epoch', clock) between 0 and 60, false) then
-    since := '-infinity';
-    full_scan_at := date_part('epoch', clock) + 60;
-  end if;
-  select array_agg(x.id), max(x.expires_at) into ids, last
+  select
+    coalesce(array_agg(x.id) filter (where case when whole then _queue_of(x.lane_id) = queue_id
+      else _expires_for(queue_id, x.lane_id) end), '{}'),
+    count(*) > entries
+  into ids, crowded
   from (
-    select j.id, j.expires_at from job j
-    where j.expires_at >= since and j.expires_at <= clock
-    order by j.expires_at
-    limit n
-    for update skip locked
+    select j.id, j.lane_id from job j
+    where j.expires_at between checked_at - interval '3 seconds' and clock
+    order by j.expires_at desc
+    limit entries + 1
   ) x;
-  since := case when coalesce(cardinality(ids), 0) < n then clock - interval '3 seconds'
-    else coalesce(last, since) end;
-  perform set_config(
-    concat('pgq_sql.expired_', 'queue'::regclass::oid),
-    array[date_part('epoch', since), full_scan_at]::text, false);
-  if ids is null then
-    return 0::bigint;
+  if cardinality(ids) < n and (crowded or isfinite(checked_at)
+    and date_bin('1 minute', clock, 'epoch') > checked_at)
+  then
+    -- IS TRUE keeps the planner from using job_expires.
+    ids := ids || array(
+      select e.id
+      from (
+        select distinct i.id from lane i
+        where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+      ) l
+      left join _watermark(l.id) m on not whole
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and (j.run_at, j.id)
+            < (coalesce(m.head, 'infinity'), coalesce(m.head_id, 9223372036854775807))
+          and (j.expires_at <= clock) is true
+        order by j.run_at, j.id
+        limit n
+      ) e
+      where whole or m.head is not null
+      limit n);
   end if;
-  perform _add_to_series(_queue_of(j.lane_id), clock, jsonb_build_object('dead', count(*)))
-  from job j
-  where j.id = any (ids)
-  group by _queue_of(j.lane_id);
-  return _dead_letter_jobs(ids, 'expired');
+  if cardinality(ids) > 0 then
+    expired := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (ids) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n
+      for update skip locked));
+  end if;
+  if crowded and expired > 0 and not whole then
+    -- More may lie beyond the head, so the next claim must continue.
+    perform _spend_budget('expiry', n);
+  elsif (_budget_left('expiry')).n > 0 then
+    perform _record_expiry_check(queue_id, clock);
+  end if;
+  return expired;
 end
 $$;
+
+comment on function _expire_in_queue is 'Private: dead-letters up to n expired jobs of one queue and returns their number.';
+
+create or replace function _expire_oldest_jobs(n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return _dead_letter_expired(array(
+    select j.id from job j
+    where j.expires_at <= clock
+    order by j.expires_at
+    limit n
+    for update skip locked));
+end
+$$;
+
+comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
+
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane: those of the queue itself, and those that become its dead letters, in case only it has a consumer.';
+
+create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
+returns timestamptz
+language sql
+stable
+return coalesce(nullif(least(
+  to_timestamp(
+    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
+  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
+
+comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
 
 create or replace function _expiry_error()
 returns text
@@ -1728,6 +1896,83 @@ begin
   return holder;
 end
 $$;
+
+create or replace function _fire_due_schedules(
+  n integer,
+  queue_id bigint default null,
+  out enqueued bigint,
+  out unfinished boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '20 ms'
+as $$
+declare
+  until constant timestamptz := _now() + interval '50 ms';
+  due schedule;
+  tried integer := 0;
+  blocked integer := 0;
+  allowed constant record := _budget_left('schedules');
+  spent bigint := 0::bigint;
+  size bigint;
+  fired bigint;
+  detail text;
+begin
+  n := least(n, allowed.n);
+  enqueued := 0::bigint;
+  for due in
+    select * from (
+      select s.*
+      from schedule s
+      where s.due_at <= until
+        and s.queue = (
+          select q.name from queue q where q.id = _fire_due_schedules.queue_id and q.current)
+      order by s.due_at
+      limit n
+      for update of s skip locked
+    ) one_queue
+    union all
+    select * from (
+      select s.*
+      from schedule s
+      where s.due_at <= until
+        and _fire_due_schedules.queue_id is null
+      order by s.due_at
+      limit n
+      for update of s skip locked
+    ) all_queues
+  loop
+    exit when enqueued >= n or spent >= allowed.bytes;
+    tried := tried + 1;
+    size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
+    begin
+      fired := _fire_schedule(
+        due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
+      enqueued := enqueued + fired;
+      spent := spent + fired * size;
+    exception
+    when lock_not_available then
+      blocked := blocked + 1;
+    when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      update schedule s
+      set due_at = until + interval '1 minute',
+        last_error = left(concat_ws(': ', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = due.name;
+    end;
+  end loop;
+  perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  unfinished := n = 0
+    or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
+end
+$$;
+
+comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
 
 create or replace function _flag_linked(ids bigint[])
 returns void
@@ -2537,6 +2782,26 @@ return jsonb_typeof(value) = 'string' and _is_valid_key(value #>> '{}');
 
 comment on function _is_valid_external_id is 'Private: returns whether a JSON value is a string of 1 to 1000 bytes.';
 
+create or replace function _job_bytes(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce((
+    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
+      + coalesce(_json_bytes(j.progress), 0)
+    from job j where j.id = job_id), 0);
+end
+$$;
+
+comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
+
 create or replace function _job_of_dead(dead dead_job)
 returns job
 language plpgsql
@@ -2603,6 +2868,68 @@ begin
     where x.external_id = external_id collate "C" and u.id is not null);
 end
 $$;
+
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
+
+comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
 
 create or replace function _json_digest(value jsonb)
 returns bytea
@@ -3035,6 +3362,42 @@ begin
 end
 $$;
 
+create or replace function _next_queues(after bigint, n bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := '{}'::bigint[];
+  previous bigint := after;
+  wrapped boolean := false;
+begin
+  while cardinality(ids) < n loop
+    previous := least(
+      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
+      (select _queue_of(j.lane_id) from job j
+       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
+      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
+    exit when wrapped and (previous <= after) is not true;
+    if previous is null then
+      wrapped := true;
+      previous := 0;
+    else
+      ids := ids || previous;
+    end if;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
+
 create or replace function _no_job()
 returns integer
 language sql
@@ -3042,6 +3405,68 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+begin
+  return exists (
+    select
+    from queue q
+    where q.id = _nothing_to_sweep.queue_id
+      and q.current
+      and current_setting(_setting_name('errors_swept'), true)
+        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and not exists (
+        select
+        from (
+          select j.lane_id from job j where j.expires_at between since and clock limit 101
+        ) e
+        having count(*) > 100 or bool_or(_expires_for(q.id, e.lane_id))
+        union all
+        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
+        union all
+        select from dead_job d
+        where d.queue_id = q.id and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dedup k
+        where k.queue_id = q.id
+          and k.sweep_at <= clock
+          and k.sweep_at >= coalesce(
+            (select m.head from _watermark(-q.id) m where m.head <= clock), '-infinity')
+        union all
+        select from passed_over p where p.queue_id = q.id));
+end
+$$;
+
+create or replace function _open_claim_budget()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
+begin
+  if (_budget() -> 'statement' = statement
+    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
+  ) is not true then
+    perform set_config(_setting_name('budget'),
+      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+  end if;
+end
+$$;
+
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
 
 create or replace function _outbox_request(payload jsonb, headers jsonb, options jsonb)
 returns job_request
@@ -3322,6 +3747,52 @@ $$;
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  allowed constant record := _budget_left('dead');
+  purged bigint;
+  bytes bigint;
+  ids bigint[];
+begin
+  with due as (
+    select x.id, x.dead_at,
+      pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+    from dead_job x
+    where x.queue_id = target.id
+      and x.dead_at < case when target.keep_dead < interval '9007199254740 ms'
+        then clock - target.keep_dead else '-infinity' end
+      and not x.blocks
+    order by x.dead_at
+    limit least(n, allowed.n)
+    for update skip locked
+  ), taken as (
+    select u.id, u.size
+    from (select *, sum(size) over (order by dead_at, id) - size as before from due) u
+    where u.before < allowed.bytes
+  ), removed as (
+    delete from dead_job d where d.id = any (array(select t.id from taken t))
+    returning d.id, d.linked
+  )
+  select count(*), (select sum(t.size)::bigint from taken t),
+    array_agg(r.id) filter (where r.linked)
+  into purged, bytes, ids
+  from removed r;
+  perform _spend_budget('dead', purged, bytes);
+  perform _delete_links(ids);
+  return purged;
+end
+$$;
+
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -3439,6 +3910,15 @@ begin
   end loop;
 end
 $$;
+
+create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(_setting_name('expiry') || '_' || queue_id::text,
+  floor(date_part('epoch', clock))::bigint::text, false);
+
+comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
 
 create or replace function _record_link_outcome(
   ids bigint[],
@@ -3706,6 +4186,97 @@ begin
 end
 $$;
 
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tombstones constant bigint[] := array(
+    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
+  start constant bigint := (
+    select (random() * l.job_id)::bigint
+    from link l where l.job_id > 0 order by l.job_id desc limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  if cardinality(tombstones) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
+  end if;
+
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+  perform _delete_links(gone);
+  perform _unpark_dependents(awaited);
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
+end
+$$;
+
+comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
+
 create or replace function _reserve_external_id(queue_id bigint, external_id text)
 returns bigint
 language plpgsql
@@ -3900,6 +4471,35 @@ begin
 end
 $$;
 
+create or replace function _restore_queue_lanes(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  used bigint := _first_lane(queue_id) - 1;
+begin
+  loop
+    select j.lane_id into used
+    from job j
+    where j.lane_id > used and j.lane_id <= _last_lane(queue_id) and j.lane_id > 0
+    order by j.lane_id
+    limit 1;
+    exit when not found;
+    continue when exists (select from lane l where l.id = used);
+    perform _add_lane(used, bool_or(j.group_key is not null), bool_or(j.linked is true))
+    from job j where j.lane_id = used and j.lane_id > 0 having count(*) > 0;
+  end loop;
+end
+$$;
+
+comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
+
 create or replace function _rollout_period()
 returns interval
 language sql
@@ -4001,6 +4601,130 @@ begin
       end if;
     end loop;
   end loop;
+end
+$$;
+
+create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  unfinished boolean := false;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  -- test point: maintenance isolation check
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return false;
+  end if;
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return false;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  begin
+    perform _advance_watermarks(queue_id);
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and _try_sweep_lock(queue_id, floor(until))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(100, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return unfinished;
+end
+$$;
+
+create or replace function _sample_queues()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  last_id bigint;
+  next_id bigint;
+  sample record;
+  jobs bigint := 0::bigint;
+begin
+  if exists (select from queue_minute m where m.minute = this_minute and m.queue_id = 0)
+    or not pg_try_advisory_xact_lock(
+      hashfloat8extended(date_part('epoch', this_minute), 'queue_minute'::regclass::bigint))
+  then
+    return;
+  end if;
+  select coalesce(-min(m.queue_id), 0) into last_id
+  from queue_minute m where m.minute = this_minute and m.queue_id < 0;
+  for sampled in 0..1000 loop
+    select q.id into next_id from queue q where q.id > last_id and q.current order by q.id limit 1;
+    exit when next_id is null or sampled = 1000 or jobs >= 1000000;
+    last_id := next_id;
+    sample := _backlog(last_id, 100000, clock);
+    if sample.backlog > 0 then
+      perform _add_to_series(last_id, clock, to_jsonb(sample));
+      jobs := jobs + sample.backlog;
+    end if;
+  end loop;
+  perform _add_to_series(
+    case when next_id is null then 0 else -last_id end, clock, '{"backlog": 0}');
+  delete from worker_report w
+  where w.instance = any (array(
+    select o.instance from worker_report o
+    where o.last_seen_at < clock - case when o.stopped then interval '1 hour' else '24 hours' end
+    limit 1000
+    for update skip locked));
 end
 $$;
 
@@ -4307,6 +5031,26 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
+create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before record;
+begin
+  if n > 0 and _budget() is not null then
+    before := _budget_left(task);
+    perform set_config(_setting_name('budget'), (_budget() || jsonb_build_object(
+      task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
+      'spent_at', date_part('epoch', _now())))::text, true);
+  end if;
+end
+$$;
+
+comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
+
 create or replace function _spend_bytes(payload jsonb, headers jsonb)
 returns boolean
 language sql
@@ -4345,7 +5089,8 @@ as $$
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -4425,18 +5170,21 @@ declare
   errors_swept constant text := _setting_name('errors_swept');
   this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
-  removed integer;
-  swept record;
+  batch constant integer := least(n, 100);
 begin
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
     perform _park_group_backlog(target, 100);
   end if;
-  removed := _remove_drained_lanes(queue_id, n);
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
-  swept := _sweep_queue(queue_id, n);
+  perform _sweep_queue(queue_id, n);
   if current_setting(errors_swept, true) is distinct from this_minute then
-    if _sweep_errors(n) or _sweep_run_limits(n) or _sweep_external_ids(n) then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', batch);
+    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);
@@ -4446,10 +5194,11 @@ begin
       return true;
     end if;
   end if;
-  return n <= greatest(
-    removed, swept.recovered + swept.exhausted + swept.late, swept.expired, swept.purged);
+  return _budget_is_spent();
 end
 $$;
+
+comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
 
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
@@ -4474,6 +5223,7 @@ begin
     limit n
     for update skip locked
   ) x;
+  ids := _jobs_within_budget('dropped', ids);
   perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
@@ -4614,6 +5364,10 @@ begin
     ) l
   ) x;
 
+  if out_of_attempts is not null then
+    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
+    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  end if;
   if failed is not null then
     errors := _expiry_errors(failed);
     overdue := array(
@@ -4651,7 +5405,110 @@ begin
   end if;
 
   -- test point: sweep tail
-  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
+  perform _advance_tail(lane_id, last, horizon, clock,
+    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+end
+$$;
+
+create or replace function _sweep_lanes(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  for lane in
+    select l.id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_sweep_lanes.queue_id) and _last_lane(_sweep_lanes.queue_id)
+    ) l
+    left join _watermark(l.id) m on true
+    where whole
+      or ((m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour')
+      or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
+    order by l.id desc
+  loop
+    n := least(n, (_budget_left('leases')).n);
+    exit when n = 0;
+    swept := _sweep_lane(lane, n, whole);
+    perform _spend_budget('leases', swept.recovered + swept.late);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+  end loop;
+  if recovered + late > 0 then
+    perform _notify_if_idle(queue_id);
+  end if;
+end
+$$;
+
+create or replace function _sweep_queue(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out expired bigint,
+  out purged bigint,
+  out stranded bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  keys bigint;
+begin
+  select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  if recovered + exhausted > 0 then
+    perform _add_to_series(
+      queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
+  end if;
+  expired := case when whole then 0::bigint
+    else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
+
+  select * into target
+  from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
+  keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
+  perform _spend_budget('keys', keys);
+  purged := _purge_dead_jobs(target, n) + keys;
+
+  n := least(n, (_budget_left('unparks')).n);
+  if whole and target.current and exists (
+    select from lane l
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
+  then
+    perform _defer_group_unparks(target, n);
+  end if;
+  stranded := _retry_unparks(queue_id, n);
+  perform _spend_budget('unparks', stranded);
 end
 $$;
 
@@ -4684,6 +5541,31 @@ end
 $$;
 
 comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
+
+create or replace function _sweep_whole_queue(
+  queue_id bigint,
+  n integer,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out purged bigint,
+  out stranded bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _restore_queue_lanes(queue_id);
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  perform _advance_watermarks(queue_id);
+  select s.recovered, s.exhausted, s.late, s.purged, s.stranded
+  into recovered, exhausted, late, purged, stranded
+  from _sweep_queue(queue_id, n, whole => true) s;
+end
+$$;
+
+comment on function _sweep_whole_queue is 'Private: runs the steps that sweep and sweep_queue share for one queue, and returns the counts of _sweep_queue.';
 
 create or replace function _sync_access_grants()
 returns void
@@ -6247,6 +7129,75 @@ comment on function job_moved_to is
   'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
   'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
 
+create or replace function poll_queues(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  pending constant bigint[] := array(
+    select p.queue_id from passed_over p
+    union
+    select unnest(array[e.id,
+      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
+    from (
+      select _queue_of(j.lane_id) from job j
+      where j.expires_at <= clock order by j.expires_at desc limit 100
+    ) e (id));
+begin
+  perform _check_queue_list(queues);
+  return query
+  select u.ordinal, q.name::text collate "default",
+    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
+  from unnest(queues) with ordinality u (pattern, ordinal)
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
+  cross join lateral (
+    select least(
+      (select min(oldest.run_at)
+       from lane l
+       left join _watermark(l.id) m on m.head <= clock
+       cross join lateral (
+         select j.run_at
+         from job j
+         where j.lane_id = l.id
+           and j.lane_id > 0
+           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+         order by j.run_at, j.id
+         limit 1
+       ) oldest
+       where l.id between _first_lane(q.id) and _last_lane(q.id)),
+      (select s.due_at from schedule s
+       where s.queue = q.name and s.due_at < 'infinity' and not q.paused
+       order by s.due_at limit 1),
+      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
+       where d.queue_id = q.id and not d.blocks
+       order by d.dead_at limit 1),
+      (select k.sweep_at from dedup k
+       where k.queue_id = q.id and k.sweep_at is not null
+       order by k.sweep_at limit 1),
+      case when q.id = any (pending) then clock end) as at
+    offset 0
+  ) due;
+end
+$$;
+
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -6792,74 +7743,122 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_queues constant integer := greatest(n, 100);
+  start bigint := 0::bigint;
+  queue_ids bigint[];
+  covers_all boolean;
   target_id bigint;
+  stopped_at bigint;
   swept record;
   recovered bigint := 0::bigint;
   exhausted bigint := 0::bigint;
   late bigint := 0::bigint;
-  expired bigint := 0::bigint;
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
-  fired bigint;
+  expired bigint;
+  fired record;
   history bigint;
-  lanes_removed integer;
-  queue_expired bigint;
-  queue_dropped bigint;
-  unfinished boolean := false;
+  next_start bigint;
+  unfinished boolean;
   recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
   begin
     perform _record_sweep();
+    select c.last_value into start from sweep_cursor c;
   exception when undefined_table or undefined_function then
     -- A downgrade has committed since this call began. From here on, it would wait for the call.
     recorded := false;
   end;
-  for target_id in select * from _queues_to_sweep() loop
-    lanes_removed := _remove_drained_lanes(target_id, n);
-    perform _advance_watermarks(target_id);
-    swept := _sweep_queue(target_id, n, whole => true);
+  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
+  covers_all := cardinality(queue_ids) <= max_queues;
+  queue_ids := queue_ids[:max_queues];
+  foreach target_id in array queue_ids loop
+    swept := _sweep_whole_queue(target_id, n);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
-    queue_expired := _expire_jobs(n, whole => true);
-    expired := expired + queue_expired;
     purged := purged + swept.purged;
     stranded := stranded + swept.stranded;
-    queue_dropped := case when exists (select from queue q where q.id = target_id and q.current)
-      then 0 else _sweep_dropped_queue(target_id, n) end;
-    dropped := dropped + queue_dropped;
-    unfinished := unfinished or n <= greatest(lanes_removed,
-      swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
+    if not exists (select from queue q where q.id = target_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
+    end if;
+    if stopped_at is null and _budget_is_spent() then
+      stopped_at := target_id;
+    end if;
   end loop;
-  unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
-      _sweep_suspects(n)]);
-  stranded := stranded + _repair_links(n);
+  next_start := case
+    when stopped_at is not null then -stopped_at
+    when covers_all or target_id <= abs(start) then 0
+    when start < 0 then -target_id
+    else target_id end;
+
+  expired := _expire_oldest_jobs(n);
+  unfinished := true = any (array[
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
-  fired := (_fire_due_schedules(n)).enqueued;
+  fired := _fire_due_schedules(n);
   history := _sweep_history();
-  if recorded and (unfinished or fired >= n or history > 0) then
-    perform _record_sweep(unfinished => true);
+  unfinished := unfinished or fired.unfinished or history > 0;
+  if recorded then
+    perform setval('sweep_cursor', next_start);
+    if unfinished then
+      perform _record_sweep(unfinished => true);
+    end if;
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
     ('history', history);
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
 
 comment on function sweep is
-  'Runs maintenance on every queue. n limits the jobs per lane, the expired, purged and dropped '
-  'jobs per queue, and the jobs fired. Returns a count for each task: recovered (lease expired; '
+  'Runs maintenance on every queue. For the whole call, n limits the rows of each task, and n '
+  'times 64 KiB their size. A call visits up to n queues, but at least 100, and the next call '
+  'continues with the others. Returns a count for each task: recovered (lease expired; '
   'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
   'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
   'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
   'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
   'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. Also samples the backlogs for queue_series, and records its start for '
+  'may add tasks. If n is positive and work may be left, a last row has the task unfinished and '
+  'the count n; call again. Also samples the backlogs for queue_series, and records its start for '
   'reserve_sweep. Errors: 22023, 25001.';
+
+create or replace function sweep_queue(queue text, n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id constant bigint := (_find_queue(queue)).id;
+  expired bigint;
+  swept record;
+  fired record;
+begin
+  perform _begin_sweep('sweep_queue', n);
+  swept := _sweep_whole_queue(target_id, n);
+  expired := _expire_in_queue(target_id, n, whole => true);
+  fired := _fire_due_schedules(n, target_id);
+  return query values
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
+    ('fired', fired.enqueued);
+  return query
+  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
+end
+$$;
 
 create or replace function unschedule(name text)
 returns boolean
@@ -6885,6 +7884,8 @@ $$;
 
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
+
+comment on sequence sweep_cursor is 'Where the next sweep starts. Written by sweep.';
 
 comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
 
@@ -6947,6 +7948,12 @@ comment on function _enqueue_items is null;
 
 comment on function _enqueue_job is null;
 
+comment on function _expire_jobs is null;
+
+comment on function _expire_queue_jobs is null;
+
+comment on function _expiry_cursor is null;
+
 comment on function _insert_jobs is null;
 
 comment on function _jobs_within_bytes is null;
@@ -6955,13 +7962,25 @@ comment on function _merge_queue_settings is null;
 
 comment on function _outbox_arguments is null;
 
+comment on function _queues_to_sweep is null;
+
+comment on function _repair_links is null;
+
 comment on function _resolve_dedup is null;
+
+comment on function _restore_lanes is null;
 
 drop function _batch_items;
 
 drop function _enqueue_items;
 
 drop function _enqueue_job;
+
+drop function _expire_jobs;
+
+drop function _expire_queue_jobs;
+
+drop function _expiry_cursor;
 
 drop function _insert_jobs;
 
@@ -6971,4 +7990,10 @@ drop function _merge_queue_settings;
 
 drop function _outbox_arguments;
 
+drop function _queues_to_sweep;
+
+drop function _repair_links;
+
 drop function _resolve_dedup;
+
+drop function _restore_lanes;

@@ -11,7 +11,7 @@ end $$;
 -- After the definitions.
 
 drop table moved_jobs;
-drop sequence last_sweep;
+drop sequence last_sweep, sweep_cursor;
 drop table schedule_declaration, schedule_owner;
 
 -- At the next downgrade.

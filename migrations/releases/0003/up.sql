@@ -7,6 +7,7 @@ begin
 end $$;
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;
+create sequence sweep_cursor minvalue -9223372036854775807 start 0;
 
 create table schedule_declaration (
   application text collate "C" not null,
@@ -76,7 +77,7 @@ begin
     select format('grant select on %s to %s', t.added,
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
-      values ('last_sweep'::regclass, 'timeline'::regclass),
+      values ('last_sweep'::regclass, 'timeline'::regclass), ('sweep_cursor', 'timeline'),
         ('moved_jobs', 'queue'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule')
     ) t (added, model)

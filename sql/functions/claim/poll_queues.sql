@@ -27,7 +27,7 @@ declare
       (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
     from (
       select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 1000
+      where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
 begin
   perform _check_queue_list(queues);

@@ -7,7 +7,7 @@
 --         to 256 MB, and building a value needs more stack than parsing it.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
---         descendant may still finish; otherwise _repair_links dead-letters it.
+--         descendant may still finish; otherwise _repair_job_links dead-letters it.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,

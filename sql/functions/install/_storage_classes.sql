@@ -28,7 +28,8 @@ as $$
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
-          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep']),
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

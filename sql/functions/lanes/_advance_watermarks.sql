@@ -10,7 +10,7 @@
 --            find their jobs below the head, because the tail never passes them.
 --         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
 --         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
---         expired jobs: there can be many, and _expire_jobs has its own index.
+--         expired jobs: there can be many, and _expire_in_queue finds them below the head.
 create or replace function _advance_watermarks(queue_id bigint)
 returns void
 language plpgsql

@@ -1,6 +1,6 @@
--- _begin_sweep: validates a call of sweep or sweep_queue, and repairs lanes and schedules.
+-- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
 --
--- Locks:  as _restore_lanes and _forget_lost_jobs.
+-- Locks:  as _forget_lost_jobs.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
 create or replace function _begin_sweep(caller text, n integer)
 returns void
@@ -14,7 +14,8 @@ begin
       using errcode = '22023';
   end if;
   perform _require_read_committed(caller);
-  perform _restore_lanes();
+  perform set_config(_setting_name('budget'),
+    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
   perform _forget_lost_jobs();
 end
 $$;

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false if the session has not run _expire_jobs for about ten seconds, which keeps
---         the range of job_expires short.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if more jobs
+--         have expired in all queues than _expire_in_queue reads.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -15,16 +15,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := to_timestamp(_expiry_cursor(1));
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
 begin
   return exists (
     select
     from queue q
     where q.id = _nothing_to_sweep.queue_id
       and q.current
-      and since between clock - interval '13 seconds' and clock
+      and current_setting(_setting_name('errors_swept'), true)
+        = floor(date_part('epoch', clock) / 60)::bigint::text
       and not exists (
-        select from job j where j.expires_at between since and clock
+        select
+        from (
+          select j.lane_id from job j where j.expires_at between since and clock limit 101
+        ) e
+        having count(*) > 100 or bool_or(_expires_for(q.id, e.lane_id))
         union all
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all

@@ -7,7 +7,7 @@
 -- Notes:  Unless the lanes are idle and there is nothing else to sweep:
 --         1. Advance the watermarks, because the sweep scans below them.
 --         2. Stop unless sweep_due is true or a lane is due.
---         3. Sweep the queue and fire its schedules.
+--         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
 --         This order lets the first claim after any pause recover an expired lease.
 --         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
 --         snapshot does not see. Such callers depend on other claims or on sweep.
@@ -40,6 +40,7 @@ begin
   end if;
   begin
     if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
       return false;
     end if;
   exception when others then
@@ -59,6 +60,7 @@ begin
         and not m.sweep_at between clock and clock + interval '1 hour'))
     and _try_sweep_lock(queue_id, floor(until))
   then
+    perform _open_claim_budget();
     begin
       unfinished := _sweep_batch(queue_id, 1000);
     exception when others then

@@ -1,12 +1,13 @@
--- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at the limit n.
+-- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
 -- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
 --         _sweep_external_ids.
 -- Raises: nothing.
 -- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
 --         The unpark of a locked job is deferred again, so that task continues only if it shrinks.
---         A session sweeps errors once a minute, because the scan passes all deleted errors that a
---         held snapshot can see.
+--         Errors, run limits and external ids are not indexed by queue, so it checks at most
+--         100 of each. A session does so once a minute, because the scan passes all deleted rows
+--         that a held snapshot can see.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -23,18 +24,21 @@ declare
   errors_swept constant text := _setting_name('errors_swept');
   this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
-  removed integer;
-  swept record;
+  batch constant integer := least(n, 100);
 begin
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
     perform _park_group_backlog(target, 100);
   end if;
-  removed := _remove_drained_lanes(queue_id, n);
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
-  swept := _sweep_queue(queue_id, n);
+  perform _sweep_queue(queue_id, n);
   if current_setting(errors_swept, true) is distinct from this_minute then
-    if _sweep_errors(n) or _sweep_run_limits(n) or _sweep_external_ids(n) then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', batch);
+    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);
@@ -44,7 +48,6 @@ begin
       return true;
     end if;
   end if;
-  return n <= greatest(
-    removed, swept.recovered + swept.exhausted + swept.late, swept.expired, swept.purged);
+  return _budget_is_spent();
 end
 $$;

@@ -4,10 +4,11 @@
 -- Raises: nothing.
 -- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
 --         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
---         clock was set back. Jobs past expires_at are left to _expire_jobs.
+--         clock was set back. Jobs past expires_at are left to _expire_in_queue.
 --         1. Lock and classify up to n jobs in one statement, which excludes any that are
 --            concurrently acked, claimed or renewed.
 --         2. Record each expired lease as an error, and dead-letter the jobs with no attempt left.
+--            Those beyond the call's budget stay as they are.
 --         3. Give the others a new run_at, above the head. An expired lease uses its attempt,
 --            and may make the job a suspect. A job that reached max_run_time gets its backoff
 --            instead.
@@ -91,6 +92,10 @@ begin
     ) l
   ) x;
 
+  if out_of_attempts is not null then
+    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
+    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  end if;
   if failed is not null then
     errors := _expiry_errors(failed);
     overdue := array(
@@ -128,6 +133,7 @@ begin
   end if;
 
   -- test point: sweep tail
-  perform _advance_tail(lane_id, last, horizon, clock, exhausted + recovered + late >= n);
+  perform _advance_tail(lane_id, last, horizon, clock,
+    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
 end
 $$;

@@ -2,7 +2,8 @@
 --
 -- Locks:  as _sweep_lane.
 -- Raises: nothing.
--- Notes:  Handles at most n jobs in each lane that is due, or with `whole` in every lane.
+-- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
+--         down until the call's budget is spent. n limits the jobs of each lane.
 create or replace function _sweep_lanes(
   queue_id bigint,
   n integer,
@@ -41,7 +42,10 @@ begin
       or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
     order by l.id desc
   loop
+    n := least(n, (_budget_left('leases')).n);
+    exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
+    perform _spend_budget('leases', swept.recovered + swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;

@@ -3,9 +3,9 @@
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
 -- Raises: nothing.
--- Notes:  n limits each lane and each task. sweep passes `whole`, which scans every lane from its
---         start and checks all groups for unused slots. Its callers choose which jobs to expire.
---         Without `whole`, this function dead-letters expired jobs of any queue.
+-- Notes:  n and the call's budget (_budget) limit each task. sweep passes `whole`, which scans
+--         every lane from its start and checks groups for unused slots. Its callers choose which
+--         jobs to expire. Without `whole`, this function dead-letters the queue's expired jobs.
 create or replace function _sweep_queue(
   queue_id bigint,
   n integer,
@@ -28,18 +28,23 @@ as $$
 #variable_conflict use_column
 declare
   target queue;
+  keys bigint;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
   if recovered + exhausted > 0 then
     perform _add_to_series(
       queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
   end if;
-  expired := case when whole then 0::bigint else _expire_jobs(n, whole) end;
+  expired := case when whole then 0::bigint
+    else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
-  purged := _purge_dead_jobs(target, n) + _sweep_keys(queue_id, n, whole);
+  keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
+  perform _spend_budget('keys', keys);
+  purged := _purge_dead_jobs(target, n) + keys;
 
+  n := least(n, (_budget_left('unparks')).n);
   if whole and target.current and exists (
     select from lane l
     where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
@@ -47,5 +52,6 @@ begin
     perform _defer_group_unparks(target, n);
   end if;
   stranded := _retry_unparks(queue_id, n);
+  perform _spend_budget('unparks', stranded);
 end
 $$;

@@ -1,4 +1,4 @@
--- sweep: runs bounded maintenance on every queue and removes expired history.
+-- sweep: runs bounded maintenance on the queues in turn and removes expired history.
 --
 -- Locks:  the affected job rows (SKIP LOCKED), so sweeps can run concurrently; as _sweep_history.
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
@@ -7,8 +7,13 @@
 --         It scans each lane from its start, to find jobs enqueued after the clock was set back.
 --         While a snapshot is held, that scan passes every job finished since, so call it about
 --         once a minute.
---         A task that reaches its limit makes the next sweep due at once. So does any removal of
---         history, whose count is in days. stranded does not, because it can count a job again.
+--         It visits up to greatest(n, 100) queues, starting after sweep_cursor. The next call
+--         starts after the first queue in which a task reached its limit, so that one queue cannot
+--         use up every budget.
+--         Work is left if a task reached its limit, if the pass over the queues is incomplete, or
+--         if history was removed, whose count is in days. stranded is no sign of remaining work,
+--         because it can count a job again.
+--         The count of `unfinished` is n, because older callers repeat while any count reaches n.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -21,71 +26,89 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_queues constant integer := greatest(n, 100);
+  start bigint := 0::bigint;
+  queue_ids bigint[];
+  covers_all boolean;
   target_id bigint;
+  stopped_at bigint;
   swept record;
   recovered bigint := 0::bigint;
   exhausted bigint := 0::bigint;
   late bigint := 0::bigint;
-  expired bigint := 0::bigint;
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
-  fired bigint;
+  expired bigint;
+  fired record;
   history bigint;
-  lanes_removed integer;
-  queue_expired bigint;
-  queue_dropped bigint;
-  unfinished boolean := false;
+  next_start bigint;
+  unfinished boolean;
   recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
   begin
     perform _record_sweep();
+    select c.last_value into start from sweep_cursor c;
   exception when undefined_table or undefined_function then
     -- A downgrade has committed since this call began. From here on, it would wait for the call.
     recorded := false;
   end;
-  for target_id in select * from _queues_to_sweep() loop
-    lanes_removed := _remove_drained_lanes(target_id, n);
-    perform _advance_watermarks(target_id);
-    swept := _sweep_queue(target_id, n, whole => true);
+  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
+  covers_all := cardinality(queue_ids) <= max_queues;
+  queue_ids := queue_ids[:max_queues];
+  foreach target_id in array queue_ids loop
+    swept := _sweep_whole_queue(target_id, n);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
     late := late + swept.late;
-    queue_expired := _expire_jobs(n, whole => true);
-    expired := expired + queue_expired;
     purged := purged + swept.purged;
     stranded := stranded + swept.stranded;
-    queue_dropped := case when exists (select from queue q where q.id = target_id and q.current)
-      then 0 else _sweep_dropped_queue(target_id, n) end;
-    dropped := dropped + queue_dropped;
-    unfinished := unfinished or n <= greatest(lanes_removed,
-      swept.recovered + swept.exhausted + swept.late, queue_expired, swept.purged, queue_dropped);
+    if not exists (select from queue q where q.id = target_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
+    end if;
+    if stopped_at is null and _budget_is_spent() then
+      stopped_at := target_id;
+    end if;
   end loop;
-  unfinished := true = any (
-    array[unfinished, _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n),
-      _sweep_suspects(n)]);
-  stranded := stranded + _repair_links(n);
+  next_start := case
+    when stopped_at is not null then -stopped_at
+    when covers_all or target_id <= abs(start) then 0
+    when start < 0 then -target_id
+    else target_id end;
+
+  expired := _expire_oldest_jobs(n);
+  unfinished := true = any (array[
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
-  fired := (_fire_due_schedules(n)).enqueued;
+  fired := _fire_due_schedules(n);
   history := _sweep_history();
-  if recorded and (unfinished or fired >= n or history > 0) then
-    perform _record_sweep(unfinished => true);
+  unfinished := unfinished or fired.unfinished or history > 0;
+  if recorded then
+    perform setval('sweep_cursor', next_start);
+    if unfinished then
+      perform _record_sweep(unfinished => true);
+    end if;
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
     ('history', history);
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
 
 comment on function sweep is
-  'Runs maintenance on every queue. n limits the jobs per lane, the expired, purged and dropped '
-  'jobs per queue, and the jobs fired. Returns a count for each task: recovered (lease expired; '
+  'Runs maintenance on every queue. For the whole call, n limits the rows of each task, and n '
+  'times 64 KiB their size. A call visits up to n queues, but at least 100, and the next call '
+  'continues with the others. Returns a count for each task: recovered (lease expired; '
   'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
   'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
   'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
   'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
   'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. Also samples the backlogs for queue_series, and records its start for '
+  'may add tasks. If n is positive and work may be left, a last row has the task unfinished and '
+  'the count n; call again. Also samples the backlogs for queue_series, and records its start for '
   'reserve_sweep. Errors: 22023, 25001.';

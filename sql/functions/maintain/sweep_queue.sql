@@ -17,16 +17,18 @@ declare
   target_id constant bigint := (_find_queue(queue)).id;
   expired bigint;
   swept record;
+  fired record;
 begin
   perform _begin_sweep('sweep_queue', n);
-  perform _remove_drained_lanes(target_id, n);
-  perform _advance_watermarks(target_id);
-  swept := _sweep_queue(target_id, n, whole => true);
-  expired := _expire_queue_jobs(target_id, n);
+  swept := _sweep_whole_queue(target_id, n);
+  expired := _expire_in_queue(target_id, n, whole => true);
+  fired := _fire_due_schedules(n, target_id);
   return query values
     ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
     ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded),
-    ('fired', (_fire_due_schedules(n, target_id)).enqueued);
+    ('fired', fired.enqueued);
+  return query
+  select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
 end
 $$;
 

@@ -1,5 +1,5 @@
 -- _fire_due_schedules: enqueues up to n jobs for due schedules. A null queue_id means all queues.
--- unfinished is true if the call made progress and stopped at its limit.
+-- unfinished is true if it stopped at n or at the call's budget, unless every tick was blocked.
 --
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
@@ -28,8 +28,13 @@ declare
   due schedule;
   tried integer := 0;
   blocked integer := 0;
+  allowed constant record := _budget_left('schedules');
+  spent bigint := 0::bigint;
+  size bigint;
+  fired bigint;
   detail text;
 begin
+  n := least(n, allowed.n);
   enqueued := 0::bigint;
   for due in
     select * from (
@@ -47,17 +52,20 @@ begin
       select s.*
       from schedule s
       where s.due_at <= until
-        and s.queue = any (array(
-          select distinct a.queue from schedule a where _fire_due_schedules.queue_id is null))
+        and _fire_due_schedules.queue_id is null
       order by s.due_at
       limit n
       for update of s skip locked
     ) all_queues
   loop
-    exit when enqueued >= n;
+    exit when enqueued >= n or spent >= allowed.bytes;
     tried := tried + 1;
+    size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
     begin
-      enqueued := enqueued + _fire_schedule(due, until, n - enqueued::integer);
+      fired := _fire_schedule(
+        due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
+      enqueued := enqueued + fired;
+      spent := spent + fired * size;
     exception
     when lock_not_available then
       blocked := blocked + 1;
@@ -69,6 +77,8 @@ begin
       where s.name = due.name;
     end;
   end loop;
-  unfinished := greatest(tried, enqueued) >= n and blocked < tried;
+  perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  unfinished := n = 0
+    or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
 end
 $$;

@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.cost import buffers
 from support.injection import redefine
 
 
@@ -27,11 +28,8 @@ def load(conn, queue, count):
             )
 
 
-def buffers(conn, call):
-    conn.execute(f"select * from {call}")  # fills the catalog caches
-    explain = f"explain (analyze, buffers, format json) select * from {call}"
-    plan = conn.execute(explain).fetchone()[0][0]["Plan"]
-    return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
+def pages(conn, call):
+    return buffers(conn, f"select * from {call}", warm_up=True)
 
 
 def test_cost_does_not_grow_with_a_large_queue(conn):
@@ -41,11 +39,11 @@ def test_cost_does_not_grow_with_a_large_queue(conn):
     load(conn, "a", 1000)
     load(conn, "b", 1)
     conn.execute("vacuum job")
-    before = {call: buffers(conn, call) for call in calls}
+    before = {call: pages(conn, call) for call in calls}
     load(conn, "a", 9000)
     conn.execute("vacuum job")
     for call in calls:
-        assert buffers(conn, call) <= before[call] + 20 < 1000, call
+        assert pages(conn, call) <= before[call] + 20 < 1000, call
 
 
 def test_a_rare_state_does_not_read_the_backlog(conn):
@@ -63,7 +61,7 @@ def test_a_rare_state_does_not_read_the_backlog(conn):
             expected[state].append(conn.execute(f"select {make}").fetchone()[:1])
             for call in (f"list_jobs('a', '{state}')", f"list_jobs(null, '{state}')"):
                 assert conn.execute(f"select job_id from {call}").fetchall() == expected[state]
-                costs.append(buffers(conn, call))
+                costs.append(pages(conn, call))
     assert max(costs[6:]) <= max(costs[:6]) + 30
 
 
@@ -75,7 +73,7 @@ def test_cost_of_error_reports_is_bounded(conn):
     for count in (200, 1800):
         load(conn, "a", count)
         load(conn, "b", count)
-        costs.append([buffers(conn, call) for call in calls])
+        costs.append([pages(conn, call) for call in calls])
     for call, before, after in zip(calls, *costs, strict=True):
         assert after <= before + 20 < 200, call
 
@@ -134,7 +132,7 @@ def test_a_payload_index_is_used(conn):
     for count in (400, 3600):
         load(conn, "a", count)
         conn.execute("vacuum job, dead_job, done_job")
-        costs.append([buffers(conn, call) for call in calls])
+        costs.append([pages(conn, call) for call in calls])
     assert all(large <= small + 30 for small, large in zip(*costs, strict=True)), costs
 
     expected = conn.execute("select job_id from all_jobs where payload = '1' order by 1").fetchall()
@@ -143,7 +141,7 @@ def test_a_payload_index_is_used(conn):
         for n in (5, 50, 500):
             assert conn.execute(page, [*expected[0], n]).fetchall() == expected[1 : n + 1]
         conn.execute(f"drop index {table}_payload_idx")
-    assert buffers(conn, calls[0]) > 3 * costs[1][0]
+    assert pages(conn, calls[0]) > 3 * costs[1][0]
 
 
 def test_cost_of_explaining_a_job_is_bounded(conn):
@@ -158,5 +156,5 @@ def test_cost_of_explaining_a_job_is_bounded(conn):
                 [queue, count, [group] * count],
             ).fetchone()
             calls += [f"explain_job({last})", f"job_links({last}, 20)"]
-        costs.append([buffers(conn, call) for call in calls])
+        costs.append([pages(conn, call) for call in calls])
     assert all(large <= small + 20 < 200 for small, large in zip(*costs, strict=True)), costs

@@ -3,11 +3,13 @@
 import pytest
 
 from pgq_sql._schema import _install
+from support.cost import buffers
 from support.injection import inject, redefine, wrap
 from support.sql import scalar
 
 CLAIM = "select count(*) from claim('q', 'w')"
 LOCKS = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
+VACUUM = "vacuum job, lane, mark"
 SIZES = [30, pytest.param(300, marks=pytest.mark.slow)]
 
 
@@ -23,13 +25,6 @@ def db(conn):
     set_clock(conn, 0)
     conn.execute("select create_queue('q')")
     return conn
-
-
-def buffers(conn, query):
-    conn.execute("vacuum job, lane, mark")
-    conn.execute(query)
-    plan = scalar(conn, f"explain (analyze, buffers, format json) {query}")[0]["Plan"]
-    return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
 
 
 @pytest.mark.parametrize("size", SIZES)
@@ -60,14 +55,17 @@ def test_drained_priorities_cost_nothing(db, size, maintenance):
     db.execute(maintenance)
     assert scalar(db, "select array_agg(_priority_of(id) order by id) from lane") == [-1, 0]
     assert scalar(db, "select count(*) from mark where _priority_of(lane_id) > 0") == 0
-    assert buffers(db, CLAIM) < 40
+    db.execute(VACUUM)
+    assert buffers(db, CLAIM, warm_up=True) < 40
 
 
 @pytest.mark.parametrize("size", SIZES)
 def test_dropped_queues_cost_nothing(db, size):
-    before = buffers(db, "select sweep()")
+    db.execute(VACUUM)
+    before = buffers(db, "select sweep()", warm_up=True)
     db.execute(f"select create_queue('x'), drop_queue('x') from generate_series(1, {size})")
-    assert buffers(db, "select sweep()") < before + 30
+    db.execute(VACUUM)
+    assert buffers(db, "select sweep()", warm_up=True) < before + 30
 
 
 MANY = "select enqueue_many('q', array_fill('1'::jsonb, '{1100}')"

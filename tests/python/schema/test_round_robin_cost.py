@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.cost import buffers
 from support.injection import inject, redefine
 from support.sql import scalar
 
@@ -9,12 +10,6 @@ RUN = "select ack(job_id, token) from {}('q', 'w', 1)"
 FILL = """select count(*) from enqueue_many(
     'q', array_fill('1'::jsonb, array[%(n)s::int]),
     group_keys => array_fill(%(key)s::text, array[%(n)s::int]))"""
-
-
-def buffers(conn, query):
-    plan = scalar(conn, f"explain (analyze, buffers, format json) {query}")[0]["Plan"]
-    assert plan["Actual Rows"] == 1
-    return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
 
 
 @pytest.mark.parametrize("size", [5000, pytest.param(100_000, marks=pytest.mark.slow)])
@@ -42,4 +37,6 @@ def test_new_groups_behind_a_backlog(conn, client, size, parked):
 
     client.alter_queue("q", reset=["group_order"])
     conn.execute(RUN.format("claim"))
+    before = scalar(conn, "select count(*) from job")
     assert buffers(conn, RUN.format("claim")) < 250
+    assert scalar(conn, "select count(*) from job") == before - 1

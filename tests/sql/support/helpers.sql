@@ -52,7 +52,7 @@ $$;
 
 -- Sweeps and returns the nonzero counts by task.
 create function pg_temp.swept(n integer default 1000) returns jsonb language sql as $$
-  select jsonb_object_agg(task, count) from sweep(n) where count > 0
+  select jsonb_object_agg(task, count) from sweep(n) where count > 0 and task <> 'unfinished'
 $$;
 
 -- Stops this session's claims from running maintenance on a queue for 50 ms.

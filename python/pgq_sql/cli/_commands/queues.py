@@ -11,6 +11,7 @@ from .._command import Invocation, Result, command
 from .._connection import warn_of_missing_shards
 from .._input.options import Queue, Yes, confirm, integer_option
 from .._operations.changes import call_for_each, changes
+from .._operations.compatibility import UNFINISHED, sweep_is_unfinished
 from .._output.messages import progress
 from .._output.tables import Table
 from .._output.values import pluralize
@@ -97,10 +98,10 @@ def sweep(
         while True:
             swept = client.sweep(n) if queue is None else client.sweep_queue(queue, n)
             counts = {item.task: item.count for item in swept}
+            unfinished = until_done and sweep_is_unfinished(client, counts, n)
+            counts.pop(UNFINISHED, None)
             done = {task: done.get(task, 0) + count for task, count in counts.items()}
             show(sum(done.values()))
-            # A task has finished if it handled fewer than n rows. The task "history" counts
-            # partitions instead of rows, so it has finished only when its count is 0.
-            if not until_done or (max(counts.values()) < max(n, 1) and not counts.get("history")):
+            if not unfinished:
                 break
     return Result([Swept(*pair) for pair in done.items()], Table(("task", "count"), done.items()))

@@ -17,6 +17,9 @@ from ...models import FailedAttempt, JobState, LetterCount, WaitReason
 
 T = TypeVar("T")
 
+UNFINISHED = "unfinished"
+"""The row by which a sweep reports that work may be left."""
+
 
 def _if_available(read: Callable[[], T], otherwise: T) -> T:
     try:
@@ -39,6 +42,14 @@ def job_details(
         _if_available(lambda: client.get_external_ids(job_id), []),
         _if_available(lambda: client.explain_job(job_id), []),
     )
+
+
+def sweep_is_unfinished(client: Client, counts: dict[str, int], n: int) -> bool:
+    """Return whether the sweep with these counts has left work. Releases before 0003 do not say."""
+    if UNFINISHED in counts:
+        return True
+    reached_limit = max(counts.values()) >= max(n, 1) or bool(counts.get("history"))
+    return reached_limit and client.schema_version() < "0003"
 
 
 def shard_number(client: Client) -> int | None:

@@ -1,10 +1,10 @@
--- _restore_lanes: adds every missing lane that has jobs.
+-- _restore_queue_lanes: adds each missing lane of a queue that has jobs.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads one job per lane. A lane is missing if a producer committed after drop_queue, or
 --         if a transaction that spans an upgrade still ran the _add_lane of release 0001.
-create or replace function _restore_lanes()
+create or replace function _restore_queue_lanes(queue_id bigint)
 returns void
 language plpgsql
 volatile
@@ -15,11 +15,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  used bigint := 0::bigint;
+  used bigint := _first_lane(queue_id) - 1;
 begin
   loop
     select j.lane_id into used
-    from job j where j.lane_id > used and j.lane_id > 0 order by j.lane_id limit 1;
+    from job j
+    where j.lane_id > used and j.lane_id <= _last_lane(queue_id) and j.lane_id > 0
+    order by j.lane_id
+    limit 1;
     exit when not found;
     continue when exists (select from lane l where l.id = used);
     perform _add_lane(used, bool_or(j.group_key is not null), bool_or(j.linked is true))

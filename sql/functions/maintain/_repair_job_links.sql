@@ -1,14 +1,15 @@
--- _repair_links: removes stale links and repairs the jobs that they affect. It handles up to n of
--- each kind and returns the number of jobs repaired.
+-- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
+-- of each kind and returns the number of jobs repaired.
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
 -- Raises: nothing.
 -- Notes:  1. Delete tombstones if no transaction that used depends_on is open.
 --         2. Dead-letter live children of jobs that died in the last day. These were locked when
---            the parent died.
+--            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
+--            queues, and the parents that step 3 checks.
 --         3. As a safeguard, check the oldest links and others from a random position. Delete the
 --            links of missing jobs, and unpark jobs that wait for a missing job.
-create or replace function _repair_links(n integer)
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
 volatile
@@ -27,6 +28,13 @@ declare
   start constant bigint := (
     select (random() * l.job_id)::bigint
     from link l where l.job_id > 0 order by l.job_id desc limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
   orphans bigint[];
   gone bigint[];
   awaited bigint[];
@@ -35,28 +43,6 @@ begin
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
     delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
-  end if;
-
-  orphans := array(
-    select j.id
-    from _queues_to_sweep() q (id)
-    cross join lateral (
-      select d.id, d.linked
-      from dead_job d
-      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
-      order by d.dead_at desc
-      limit n
-    ) d
-    cross join lateral (
-      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
-    ) l
-    cross join lateral (
-      select x.id from job x where x.id = l.on_id for update skip locked
-    ) j
-    where d.linked
-    limit n);
-  if cardinality(orphans) > 0 then
-    perform _dead_letter_jobs(orphans, 'parent died');
   end if;
 
   with recursive waiting (id) as (
@@ -72,16 +58,42 @@ begin
   )
   select
     array_agg(w.id) filter (where j.id is null and d.id is null),
-    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null)
-  into gone, awaited
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
   from (select x.id from waiting x where x.id is not null limit n) w
   left join lateral (
     select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
   ) j on true
-  left join lateral (select x.id from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
   left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
   perform _delete_links(gone);
   perform _unpark_dependents(awaited);
-  return (cardinality(orphans) + coalesce(cardinality(awaited), 0))::bigint;
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;

@@ -1,0 +1,18 @@
+-- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
+-- of one queue, has reached its limit in this call.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Unparks do not count, because the unpark of a locked job is deferred again.
+create or replace function _budget_is_spent()
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
+end
+$$;

@@ -1,0 +1,67 @@
+-- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
+-- order, and charges them to its budget.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The job that exceeds the budget is included, so that every call makes progress.
+--         A job's descendants die with it and are charged too. If they alone exceed the budget of a
+--         claim, the claim leaves the job to sweep. It then measures no further tree.
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;

@@ -1,0 +1,18 @@
+-- _budget_left: returns the rows and bytes that a maintenance task may still handle in this call.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No rows are left once the bytes are spent. A call that began under an earlier release has
+--         no budget, and is limited only by its own arguments.
+create or replace function _budget_left(task text, out n integer, out bytes bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  budget constant jsonb := coalesce(_budget() -> task, _budget());
+begin
+  bytes := coalesce(budget['bytes']::bigint, 9223372036854775807);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, 2147483647) else 0 end;
+end
+$$;
