@@ -17,22 +17,25 @@ select declare_schedules('shared', '{}', '{q,stays}');
 
 select job_id as done from enqueue('q', '1', options => '{"max_run_time": "1 h"}') \gset
 select ack(job_id, token) from claim('q', 'w');
+select job_id as failed from enqueue('q', '0') \gset
+select dead_letter(job_id, token, 'why') from claim('q', 'w');
 select job_id as live from enqueue('q', '2', options => '{"external_id": "e"}') \gset
 select job_id as other from enqueue('stays') \gset
 select _check_move('{q,letters}') as ids, _export_schedules('{q,letters}') as schedules \gset
 select results_eq(format('select * from _lock_for_move(%L)', :'ids'),
-  format('values (1::bigint, %s::bigint)', :live));
+  format('values (2::bigint, %s::bigint)', :live));
 select throws_ok(format('select _import_schedules(%L)', :'schedules'), 'JQ004');
 
 select enqueue('q', '3');
 select results_eq(format('select * from _delete_moved_queues(%L, %s, 7)', :'ids', :live),
-  'values (1::bigint, 1::bigint)');
+  'values (2::bigint, 1::bigint)');
 select results_eq('select payload, reason from dead_jobs',
   $$values ('3'::jsonb, 'queue dropped')$$, 'a job that was not copied is kept');
 select is(array(select queue from queues), '{stays}');
-select is_empty('select from job_external_id union all select from schedule_owner');
+select is_empty(format('select from job_external_id union all select from schedule_owner
+  union all select from job_error where job_id <> %s union all select from run_limit', :failed));
 select is(array(select application from schedule_declaration), '{shared}');
-select is(array[job_moved_to(:done), job_moved_to(:live), job_moved_to(:other)], '{7,7,null}');
+select is(array(select job_moved_to(unnest(array[:done, :failed, :live, :other]))), '{7,7,7,null}');
 
 select create_queue('q');
 select _import_schedules(:'schedules');

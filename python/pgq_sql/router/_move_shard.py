@@ -41,6 +41,9 @@ def value(conn: Connection, query: LiteralString, *values: object) -> Any:
 class MoveShard:
     """A transaction on a shard, as the owner of its schema."""
 
+    transfers_expired_leases = True
+    """Whether export and import count the attempt of a lease that has expired."""
+
     def __init__(self, conn: Connection, client: Client) -> None:
         self.conn, self.client = conn, client
 
@@ -82,6 +85,14 @@ class MoveShard:
         """Return the number of running jobs."""
         query = "select count(*) from jobs where queue = any (%s) and state = 'running'"
         return int(value(self.conn, query, queues))
+
+    def recover_leases(self, queues: list[str]) -> None:
+        """Sweep the queues for as long as that recovers expired leases."""
+        query = "select count(lease_until) from jobs where queue = any (%s)"
+        previous = None
+        while (leases := value(self.conn, query, queues)) and leases != previous:
+            previous = leases
+            self.conn.execute("select from unnest(%s::text[]) q, sweep_queue(q)", [queues])
 
     @contextmanager
     def export(self, queues: list[str]) -> Iterator[Iterator[str]]:

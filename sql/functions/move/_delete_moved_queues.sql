@@ -1,7 +1,7 @@
 -- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; the rows of the jobs; as drop_queue.
+--         waits for open producers; the rows of the jobs; as _delete_side_rows and drop_queue.
 -- Raises: as drop_queue.
 -- Notes:  `deleted` counts the live and dead jobs up to last_job_id, which the other copy has too.
 --         Later jobs may exist only here, so they stay as dead jobs; `kept` counts them.
@@ -42,10 +42,16 @@ begin
   )
   select array(table live union all table dead), array(table done union all table legacy)
   into unfinished, finished;
-  delete from link l where l.job_id = any (unfinished);
-  delete from job_error e where e.job_id = any (unfinished || finished);
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
   delete from job_external_id x where x.queue_id = any (queue_ids);
-  perform _record_moved_jobs(unfinished || finished, new_shard) where new_shard is not null;
 
   update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
   perform _dead_letter_jobs(array(

@@ -153,6 +153,18 @@ def test_lost_connection_undoes_the_move_or_names_the_command(cluster, monkeypat
     assert (state(cluster, 1), state(cluster, 2)[1]) == (COMPLETE, [False])
 
 
+def test_expired_lease_uses_its_attempt_to_and_from_release_0002(cluster):
+    downgrade(cluster, 1)
+    cluster.place("q", 1, max_attempts=1)
+    for source, target in ((1, 2), (2, 1)):
+        with Client(cluster.shards[source]) as old, Client(cluster.shards[target]) as new:
+            old.enqueue("q")
+            assert old.claim("q", "w", visibility_timeout=timedelta(milliseconds=1))
+            router.move(cluster.dsn, ["q"], target)
+            assert new.claim("q", "w") == []
+    assert len(state(cluster, 1)[4]) == 2
+
+
 def set_timeouts(cluster, value):
     names = """select name from pg_settings where name in ('statement_timeout', 'lock_timeout',
         'idle_in_transaction_session_timeout', 'idle_session_timeout', 'transaction_timeout')"""
