@@ -1220,6 +1220,8 @@ comment on column queue_option.value is 'Value of the option.';
 --
 -- Claims insert rows and never update one, so they do not wait for each other. The position only
 -- selects the next group, and is not exported.
+--
+-- _defer_group_unparks stores the position of sweeps under _sweep_cursor_id.
 create table group_cursor (
   lane_id bigint not null,
   step bigint not null,
@@ -1924,6 +1926,19 @@ immutable
 return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
+
+-- _sweep_cursor_id: returns the lane_id under which group_cursor stores where the next sweep of a
+-- queue's groups begins. No lane has this id.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sweep_cursor_id(queue_id bigint)
+returns bigint
+language sql
+immutable
+return -queue_id;
+
+comment on function _sweep_cursor_id is 'Private: returns the lane_id under which group_cursor stores where the next sweep of a queue''s groups begins. No lane has this id.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
@@ -5708,13 +5723,16 @@ $$;
 
 comment on function _blocked_in_group is 'Private: returns whether a retried or released job must wait for another in its group. That is an earlier slot holder that is not yet due, or a blocking dead job.';
 
--- _defer_group_unparks: records up to n groups that have both parked jobs and a free slot.
+-- _defer_group_unparks: records the groups that have both parked jobs and a free slot. If n is not
+-- null, it examines only the next n groups.
 --
--- Locks:  none.
+-- Locks:  the row of group_cursor that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.
+--         A call that stops after n groups stores its position, and the next call continues there.
+--         A call that finds the position locked starts at the first group.
 create or replace function _defer_group_unparks(target queue, n bigint default null)
 returns void
 language plpgsql
@@ -5725,45 +5743,83 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  bound text collate "C";
+  keys text[];
 begin
+  if n = 0 then
+    return;
+  elsif n is not null then
+    with taken as (
+      delete from group_cursor c
+      where c.ctid = any (array(
+        select x.ctid
+        from group_cursor x
+        where x.lane_id = _sweep_cursor_id(target.id)
+        for update skip locked))
+      returning c.group_key
+    )
+    select max(t.group_key) into bound from taken t;
+  end if;
+  -- Only parked and suspended jobs have an infinite run_at.
+  perform
+  from lane l
+  cross join lateral (
+    select from job j
+    where j.lane_id = l.id and j.lane_id > 0 and (j.run_at, j.id) >= ('infinity', 0)
+    order by j.run_at, j.id
+    limit 1
+  ) parked
+  where l.id between _first_lane(target.id) and _last_lane(target.id)
+  limit 1;
+  if not found then
+    return;
+  end if;
+
+  keys := array(
+    with recursive line (key) as (
+      (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key >= coalesce(bound, '')
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      )
+      union all
+      select x.group_key
+      from line l
+      cross join lateral (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key > l.key
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      ) x
+    )
+    select l.key from line l limit n + 1);
+  if cardinality(keys) > n then
+    insert into group_cursor (lane_id, step, writer, group_key)
+    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    keys := keys[:n];
+  end if;
   insert into passed_over (queue_id, group_key)
-  with recursive group_keys (key) as (
-    (
-      select j.group_key
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key is not null
-        and j.turn <> _turn_holds_slot()
-      order by j.group_key
-      limit 1
-    )
-    union all
-    select (
-      select j.group_key
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key > l.key
-        and j.turn <> _turn_holds_slot()
-      order by j.group_key
-      limit 1
-    )
-    from group_keys l
-    where l.key is not null
-  )
-  select target.id, l.key
-  from group_keys l
-  where exists (
+  select target.id, g.key
+  from unnest(keys) g (key)
+  where case when exists (
       select from job j
       where _queue_of(j.lane_id) = target.id
-        and j.group_key = l.key
+        and j.group_key = g.key
         and j.turn = _turn_parked_group()
       offset 0)
-    and _free_slots(target, l.key) > 0
-  limit n;
+    then _free_slots(target, g.key) > 0 end;
 end
 $$;
 
-comment on function _defer_group_unparks is 'Private: records up to n groups that have both parked jobs and a free slot.';
+comment on function _defer_group_unparks is 'Private: records the groups that have both parked jobs and a free slot. If n is not null, it examines only the next n groups.';
 
 -- _excess_slot_holders: returns the slot holders beyond a group's limit that can be parked.
 --
@@ -5969,8 +6025,8 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  tries the group locks, held until the transaction ends; the rows of slot holders and
---         blocking dead jobs (SKIP LOCKED); as _park_group_jobs and _unpark_group_jobs.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs and
+--         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
@@ -5983,6 +6039,8 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 --         4. If a holder is locked, it may be ending. Skip the group or record it in passed_over.
 --         5. Park the jobs. These include excess holders, which remain when a batch from
 --            claim_group is retried or released.
+--         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
+--         group lock is needed only if a holder may be ending or there are excess holders.
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -5995,38 +6053,41 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  tail timestamptz := _queue_tail(target.id, clock);
+  tail constant timestamptz := _queue_tail(target.id, clock);
   changed boolean := false;
   backlog_key text;
   large boolean;
-  blocked boolean;
+  lock_key bigint;
   holders bigint[];
   excess bigint[];
   locked bigint;
   contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
   for backlog_key, large in
     select * from _backlogged_groups(target, n, tail, clock)
   loop
-    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
-    tail := _queue_tail(target.id, clock);  -- a holder may be in a lane that was just added
-    holders := array(
-      select h.id
-      from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = backlog_key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail);
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    holders := _slot_holders(target.id, backlog_key, clock);
+    excess := '{}';
+    if cardinality(holders) > target.group_limit and locks_left > 0
+      and _excess_slot_holders(holders, target.group_limit) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, target.group_limit);
+    end if;
     perform
     from dead_job d
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
-    blocked := found;
-    excess := case when blocked then holders
-      when cardinality(holders) > target.group_limit
-        then _excess_slot_holders(holders, target.group_limit) end;
-    if not blocked then
+    if found then
+      excess := holders;
+    else
       if cardinality(holders) < target.group_limit then
         free := free || array_fill(
           _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
@@ -6039,17 +6100,21 @@ begin
         select x.id
         from job x
         where x.id = any (holders)
-          and (x.id = any (excess)) is not true
+          and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
-      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
+      if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
     end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
     end if;
@@ -6057,6 +6122,7 @@ begin
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
   end if;
+  perform _spend_locks(max_locks - locks_left);
   if changed then
     perform _record_progress(target.id);
   end if;
@@ -6213,6 +6279,36 @@ end
 $$;
 
 comment on function _rotate_groups is 'Private: locks and returns the next n runnable groups of a lane in round-robin order, other than those in `excluded`, and moves the lane''s cursor past them.';
+
+-- _slot_holders: returns the ids of the jobs that hold a slot of a group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the tail in each call, because a holder may be in a lane that was just added.
+create or replace function _slot_holders(queue_id bigint, key text, clock timestamptz)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := _queue_tail(queue_id, clock);
+begin
+  return array(
+    select h.id
+    from job h
+    where _queue_of(h.lane_id) = queue_id
+      and h.group_key = key
+      and h.turn = _turn_holds_slot()
+      and h.run_at >= tail);
+end
+$$;
+
+comment on function _slot_holders is 'Private: returns the ids of the jobs that hold a slot of a group.';
 
 -- _slot_item: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.
 --
@@ -8272,6 +8368,9 @@ begin
   delete from group_cursor d where d.ctid = any (array(
     select x.ctid from group_cursor x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from group_cursor d where d.ctid = any (array(
+    select x.ctid from group_cursor x
+    where x.lane_id = _sweep_cursor_id(queue_id) limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -21604,6 +21703,59 @@ $$;
 
 comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
 
+-- _group_can_start: returns whether a claim could lease a job of a group now.
+--
+-- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
+-- Raises: nothing.
+-- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
+--         is a cheap one for the usual reasons. The row is tested under the group lock, because
+--         another claim would skip the locked job and could start a later one.
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'P0001';
+  exception when raise_exception then
+    return can_start;
+  end;
+end
+$$;
+
+comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+
 -- _interleave_groups: returns the ctids of up to n jobs that may run next in the given groups: the
 -- first job of each group, then the second of each, and so on.
 --
@@ -22291,14 +22443,15 @@ comment on function _round_robin_candidates is 'Private: returns the ctids of up
 
 -- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the group locks, held until the transaction ends.
+-- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
+--         _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
---         by then. Later rounds widen the scan. Groups are compared by lock key, which is cheaper
---         than comparing text.
+--         by then. Later rounds widen the scan, but lock only groups that can start a job.
+--         Groups are compared by lock key, which is cheaper than comparing text.
 create or replace function _scan_candidates(
   target queue,
   n integer,
@@ -22323,12 +22476,14 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups constant bigint := case when together then 1 + 100 * further
-    else 250 + 250 * further end;
+  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_stopped constant bigint := 250 + 250 * further;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
+  tail timestamptz;
+  stopped integer := 0;
   found bigint := 0::bigint;
   scanned bigint := 0::bigint;
 begin
@@ -22375,6 +22530,15 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
+      if idx is null and further > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(target, ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
@@ -22392,7 +22556,7 @@ begin
       or cardinality(groups) >= max_groups
       or scanned >= n::bigint + 5000;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
 end
 $$;
 

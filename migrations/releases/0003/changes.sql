@@ -1069,6 +1069,94 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
+create or replace function _defer_group_unparks(target queue, n bigint default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bound text collate "C";
+  keys text[];
+begin
+  if n = 0 then
+    return;
+  elsif n is not null then
+    with taken as (
+      delete from group_cursor c
+      where c.ctid = any (array(
+        select x.ctid
+        from group_cursor x
+        where x.lane_id = _sweep_cursor_id(target.id)
+        for update skip locked))
+      returning c.group_key
+    )
+    select max(t.group_key) into bound from taken t;
+  end if;
+  -- Only parked and suspended jobs have an infinite run_at.
+  perform
+  from lane l
+  cross join lateral (
+    select from job j
+    where j.lane_id = l.id and j.lane_id > 0 and (j.run_at, j.id) >= ('infinity', 0)
+    order by j.run_at, j.id
+    limit 1
+  ) parked
+  where l.id between _first_lane(target.id) and _last_lane(target.id)
+  limit 1;
+  if not found then
+    return;
+  end if;
+
+  keys := array(
+    with recursive line (key) as (
+      (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key >= coalesce(bound, '')
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      )
+      union all
+      select x.group_key
+      from line l
+      cross join lateral (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key > l.key
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      ) x
+    )
+    select l.key from line l limit n + 1);
+  if cardinality(keys) > n then
+    insert into group_cursor (lane_id, step, writer, group_key)
+    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    keys := keys[:n];
+  end if;
+  insert into passed_over (queue_id, group_key)
+  select target.id, g.key
+  from unnest(keys) g (key)
+  where case when exists (
+      select from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = g.key
+        and j.turn = _turn_parked_group()
+      offset 0)
+    then _free_slots(target, g.key) > 0 end;
+end
+$$;
+
+comment on function _defer_group_unparks is 'Private: records the groups that have both parked jobs and a free slot. If n is not null, it examines only the next n groups.';
+
 create or replace function _defer_suspects(job_ids bigint[], worker text)
 returns bigint[]
 language plpgsql
@@ -1286,6 +1374,9 @@ begin
   delete from group_cursor d where d.ctid = any (array(
     select x.ctid from group_cursor x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
+  delete from group_cursor d where d.ctid = any (array(
+    select x.ctid from group_cursor x
+    where x.lane_id = _sweep_cursor_id(queue_id) limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -2068,6 +2159,52 @@ end
 $$;
 
 comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or the replay of a dead letter.';
+
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'P0001';
+  exception when raise_exception then
+    return can_start;
+  end;
+end
+$$;
+
+comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
 
 create or replace function _has_side_rows(j job)
 returns boolean
@@ -3539,38 +3676,41 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  tail timestamptz := _queue_tail(target.id, clock);
+  tail constant timestamptz := _queue_tail(target.id, clock);
   changed boolean := false;
   backlog_key text;
   large boolean;
-  blocked boolean;
+  lock_key bigint;
   holders bigint[];
   excess bigint[];
   locked bigint;
   contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
   for backlog_key, large in
     select * from _backlogged_groups(target, n, tail, clock)
   loop
-    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
-    tail := _queue_tail(target.id, clock);  -- a holder may be in a lane that was just added
-    holders := array(
-      select h.id
-      from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = backlog_key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail);
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    holders := _slot_holders(target.id, backlog_key, clock);
+    excess := '{}';
+    if cardinality(holders) > target.group_limit and locks_left > 0
+      and _excess_slot_holders(holders, target.group_limit) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, target.group_limit);
+    end if;
     perform
     from dead_job d
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
-    blocked := found;
-    excess := case when blocked then holders
-      when cardinality(holders) > target.group_limit
-        then _excess_slot_holders(holders, target.group_limit) end;
-    if not blocked then
+    if found then
+      excess := holders;
+    else
       if cardinality(holders) < target.group_limit then
         free := free || array_fill(
           _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
@@ -3583,17 +3723,21 @@ begin
         select x.id
         from job x
         where x.id = any (holders)
-          and (x.id = any (excess)) is not true
+          and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
-      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
+      if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
     end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
     end if;
@@ -3601,6 +3745,7 @@ begin
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
   end if;
+  perform _spend_locks(max_locks - locks_left);
   if changed then
     perform _record_progress(target.id);
   end if;
@@ -4734,6 +4879,114 @@ begin
 end
 $$;
 
+create or replace function _scan_candidates(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_stopped constant bigint := 250 + 250 * further;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  passed := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      passed := passed + 1;
+    else
+      idx := array_position(keys, ready.key);
+      if idx is null and further > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(target, ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < target.group_limit then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= n::bigint + 5000;
+  end loop;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+end
+$$;
+
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -5037,6 +5290,31 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
+create or replace function _slot_holders(queue_id bigint, key text, clock timestamptz)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := _queue_tail(queue_id, clock);
+begin
+  return array(
+    select h.id
+    from job h
+    where _queue_of(h.lane_id) = queue_id
+      and h.group_key = key
+      and h.turn = _turn_holds_slot()
+      and h.run_at >= tail);
+end
+$$;
+
+comment on function _slot_holders is 'Private: returns the ids of the jobs that hold a slot of a group.';
+
 create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
 returns void
 language plpgsql
@@ -5205,6 +5483,14 @@ end
 $$;
 
 comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
+
+create or replace function _sweep_cursor_id(queue_id bigint)
+returns bigint
+language sql
+immutable
+return -queue_id;
+
+comment on function _sweep_cursor_id is 'Private: returns the lane_id under which group_cursor stores where the next sweep of a queue''s groups begins. No lane has this id.';
 
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint

@@ -1,13 +1,14 @@
 -- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the group locks, held until the transaction ends.
+-- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
+--         _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
---         by then. Later rounds widen the scan. Groups are compared by lock key, which is cheaper
---         than comparing text.
+--         by then. Later rounds widen the scan, but lock only groups that can start a job.
+--         Groups are compared by lock key, which is cheaper than comparing text.
 create or replace function _scan_candidates(
   target queue,
   n integer,
@@ -32,12 +33,14 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups constant bigint := case when together then 1 + 100 * further
-    else 250 + 250 * further end;
+  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_stopped constant bigint := 250 + 250 * further;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
+  tail timestamptz;
+  stopped integer := 0;
   found bigint := 0::bigint;
   scanned bigint := 0::bigint;
 begin
@@ -84,6 +87,15 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
+      if idx is null and further > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(target, ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
@@ -101,6 +113,6 @@ begin
       or cardinality(groups) >= max_groups
       or scanned >= n::bigint + 5000;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
 end
 $$;

@@ -1,10 +1,13 @@
--- _defer_group_unparks: records up to n groups that have both parked jobs and a free slot.
+-- _defer_group_unparks: records the groups that have both parked jobs and a free slot. If n is not
+-- null, it examines only the next n groups.
 --
--- Locks:  none.
+-- Locks:  the row of group_cursor that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.
+--         A call that stops after n groups stores its position, and the next call continues there.
+--         A call that finds the position locked starts at the first group.
 create or replace function _defer_group_unparks(target queue, n bigint default null)
 returns void
 language plpgsql
@@ -15,40 +18,78 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  bound text collate "C";
+  keys text[];
 begin
+  if n = 0 then
+    return;
+  elsif n is not null then
+    with taken as (
+      delete from group_cursor c
+      where c.ctid = any (array(
+        select x.ctid
+        from group_cursor x
+        where x.lane_id = _sweep_cursor_id(target.id)
+        for update skip locked))
+      returning c.group_key
+    )
+    select max(t.group_key) into bound from taken t;
+  end if;
+  -- Only parked and suspended jobs have an infinite run_at.
+  perform
+  from lane l
+  cross join lateral (
+    select from job j
+    where j.lane_id = l.id and j.lane_id > 0 and (j.run_at, j.id) >= ('infinity', 0)
+    order by j.run_at, j.id
+    limit 1
+  ) parked
+  where l.id between _first_lane(target.id) and _last_lane(target.id)
+  limit 1;
+  if not found then
+    return;
+  end if;
+
+  keys := array(
+    with recursive line (key) as (
+      (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key >= coalesce(bound, '')
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      )
+      union all
+      select x.group_key
+      from line l
+      cross join lateral (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key > l.key
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      ) x
+    )
+    select l.key from line l limit n + 1);
+  if cardinality(keys) > n then
+    insert into group_cursor (lane_id, step, writer, group_key)
+    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    keys := keys[:n];
+  end if;
   insert into passed_over (queue_id, group_key)
-  with recursive group_keys (key) as (
-    (
-      select j.group_key
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key is not null
-        and j.turn <> _turn_holds_slot()
-      order by j.group_key
-      limit 1
-    )
-    union all
-    select (
-      select j.group_key
-      from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key > l.key
-        and j.turn <> _turn_holds_slot()
-      order by j.group_key
-      limit 1
-    )
-    from group_keys l
-    where l.key is not null
-  )
-  select target.id, l.key
-  from group_keys l
-  where exists (
+  select target.id, g.key
+  from unnest(keys) g (key)
+  where case when exists (
       select from job j
       where _queue_of(j.lane_id) = target.id
-        and j.group_key = l.key
+        and j.group_key = g.key
         and j.turn = _turn_parked_group()
       offset 0)
-    and _free_slots(target, l.key) > 0
-  limit n;
+    then _free_slots(target, g.key) > 0 end;
 end
 $$;

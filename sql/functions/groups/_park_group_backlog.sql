@@ -1,8 +1,8 @@
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  tries the group locks, held until the transaction ends; the rows of slot holders and
---         blocking dead jobs (SKIP LOCKED); as _park_group_jobs and _unpark_group_jobs.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs and
+--         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
@@ -15,6 +15,8 @@
 --         4. If a holder is locked, it may be ending. Skip the group or record it in passed_over.
 --         5. Park the jobs. These include excess holders, which remain when a batch from
 --            claim_group is retried or released.
+--         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
+--         group lock is needed only if a holder may be ending or there are excess holders.
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -27,38 +29,41 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  tail timestamptz := _queue_tail(target.id, clock);
+  tail constant timestamptz := _queue_tail(target.id, clock);
   changed boolean := false;
   backlog_key text;
   large boolean;
-  blocked boolean;
+  lock_key bigint;
   holders bigint[];
   excess bigint[];
   locked bigint;
   contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
   for backlog_key, large in
     select * from _backlogged_groups(target, n, tail, clock)
   loop
-    continue when not pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key));
-    tail := _queue_tail(target.id, clock);  -- a holder may be in a lane that was just added
-    holders := array(
-      select h.id
-      from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = backlog_key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail);
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    holders := _slot_holders(target.id, backlog_key, clock);
+    excess := '{}';
+    if cardinality(holders) > target.group_limit and locks_left > 0
+      and _excess_slot_holders(holders, target.group_limit) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, target.group_limit);
+    end if;
     perform
     from dead_job d
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
-    blocked := found;
-    excess := case when blocked then holders
-      when cardinality(holders) > target.group_limit
-        then _excess_slot_holders(holders, target.group_limit) end;
-    if not blocked then
+    if found then
+      excess := holders;
+    else
       if cardinality(holders) < target.group_limit then
         free := free || array_fill(
           _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
@@ -71,17 +76,21 @@ begin
         select x.id
         from job x
         where x.id = any (holders)
-          and (x.id = any (excess)) is not true
+          and x.id <> all (excess)
           and (x.turn = _turn_holds_slot() or x.lease_until is not null)
         for no key update skip locked));
       get diagnostics locked = row_count;
-      if locked < cardinality(holders) - coalesce(cardinality(excess), 0) then
+      if locked < cardinality(holders) - cardinality(excess) then
         -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
         contended := contended + 1;
-        continue when not large and contended < 100;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
         insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
       end if;
     end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
     end if;
@@ -89,6 +98,7 @@ begin
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
     changed := true;
   end if;
+  perform _spend_locks(max_locks - locks_left);
   if changed then
     perform _record_progress(target.id);
   end if;

@@ -57,6 +57,8 @@ EQUIVALENT = {
     "_free_slots/comparison/j.run_at >= _queue_tail(target.id, clock)": (
         "unparks extra jobs, but claims enforce the limit"
     ),
+    "_group_can_start/clock/_now()": "the next round finds a job that became due meanwhile",
+    "_group_can_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
     "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_interface/grant/_now": "_now only returns the time",
@@ -66,9 +68,6 @@ EQUIVALENT = {
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
     "_next_in_groups/comparison/count(*) < target.group_limit": "no slot is free at the boundary",
-    "_park_group_backlog/call/pg_try_advisory_xact_lock(_group_lock_key(target.id, backlog_key))": (
-        "the rows of the slot holders are also locked"
-    ),
     "_park_group_backlog/comparison/cardinality(holders) > target.group_limit": (
         "no holder is in excess at the boundary"
     ),

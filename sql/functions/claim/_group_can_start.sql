@@ -1,0 +1,50 @@
+-- _group_can_start: returns whether a claim could lease a job of a group now.
+--
+-- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
+-- Raises: nothing.
+-- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
+--         is a cheap one for the usual reasons. The row is tested under the group lock, because
+--         another claim would skip the locked job and could start a later one.
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'P0001';
+  exception when raise_exception then
+    return can_start;
+  end;
+end
+$$;
