@@ -1381,7 +1381,8 @@ begin
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
-    select x.ctid from mark x where x.lane_id = -queue_id limit n for update skip locked));
+    select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
+    limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
@@ -4352,7 +4353,8 @@ as $$
 declare
   clock constant timestamptz := _now();
   tombstones constant bigint[] := array(
-    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
+    select l.on_id from link l where l.job_id = _tombstone()
+    order by l.job_id, -l.on_id limit n);
   start constant bigint := (
     select (random() * l.job_id)::bigint
     from link l where l.job_id > 0 order by l.job_id desc limit 1);
@@ -4370,7 +4372,7 @@ begin
   if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
-    delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
+    delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
   end if;
 
   with recursive waiting (id) as (
@@ -4444,7 +4446,7 @@ declare
 begin
   loop
     select x.job_id,
-      case when x.job_id > 0 then _external_id_holder(queue_id, external_id) end as holder
+      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
     into existing
     from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
@@ -4507,7 +4509,8 @@ begin
       update dedup d set job_id = _no_job()
       where d.ctid = existing.row_id and d.job_id = existing.job_id;
     else
-      insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
+      insert into dedup (queue_id, key, job_id)
+      values (_reserve_key.queue_id, _reserve_key.key, _no_job())
       on conflict do nothing;
       waited := true;
     end if;

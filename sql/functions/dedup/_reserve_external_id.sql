@@ -20,7 +20,7 @@ declare
 begin
   loop
     select x.job_id,
-      case when x.job_id > 0 then _external_id_holder(queue_id, external_id) end as holder
+      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
     into existing
     from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;

@@ -47,7 +47,8 @@ begin
       update dedup d set job_id = _no_job()
       where d.ctid = existing.row_id and d.job_id = existing.job_id;
     else
-      insert into dedup (queue_id, key, job_id) values (_reserve_key.queue_id, _reserve_key.key, 0)
+      insert into dedup (queue_id, key, job_id)
+      values (_reserve_key.queue_id, _reserve_key.key, _no_job())
       on conflict do nothing;
       waited := true;
     end if;

@@ -32,7 +32,8 @@ begin
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
-    select x.ctid from mark x where x.lane_id = -queue_id limit n for update skip locked));
+    select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
+    limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(

@@ -24,7 +24,8 @@ as $$
 declare
   clock constant timestamptz := _now();
   tombstones constant bigint[] := array(
-    select l.on_id from link l where l.job_id = 0 order by l.job_id, -l.on_id limit n);
+    select l.on_id from link l where l.job_id = _tombstone()
+    order by l.job_id, -l.on_id limit n);
   start constant bigint := (
     select (random() * l.job_id)::bigint
     from link l where l.job_id > 0 order by l.job_id desc limit 1);
@@ -42,7 +43,7 @@ begin
   if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
-    delete from link l where l.job_id = 0 and l.on_id = any (tombstones);
+    delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
   end if;
 
   with recursive waiting (id) as (
