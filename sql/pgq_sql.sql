@@ -827,8 +827,10 @@ create table subscription (
 create index subscription_words on subscription ((pattern || '.'));
 
 comment on table subscription is
-  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue.';
-comment on column subscription.queue_id is 'Id of the queue.';
+  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue. '
+  'set_remote_subscriptions writes the rows of other shards.';
+comment on column subscription.queue_id is
+  'Id of the queue, or _remote_queue_id for the queues of another shard.';
 comment on column subscription.pattern is
   'Dot-separated words; * matches one word and # any number of words.';
 comment on column subscription.created_at is 'Database time at subscribe.';
@@ -2365,6 +2367,31 @@ return policy in ('singleton', 'stately', 'exclusive');
 
 comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
 
+-- _remote_queue_id: returns the subscription.queue_id that stands for the queues of another shard.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The ids are negative, so no queue has one. _remote_shard is the inverse.
+create or replace function _remote_queue_id(shard integer)
+returns bigint
+language sql
+immutable
+return -1 - shard::bigint;
+
+comment on function _remote_queue_id is 'Private: returns the subscription.queue_id that stands for the queues of another shard.';
+
+-- _remote_shard: returns the shard that a subscription.queue_id stands for, or null for a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _remote_shard(queue_id bigint)
+returns integer
+language sql
+immutable
+return case when queue_id < 0 then (-1 - queue_id)::integer end;
+
+comment on function _remote_shard is 'Private: returns the shard that a subscription.queue_id stands for, or null for a queue.';
+
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
 -- Locks:  none.
@@ -2583,11 +2610,12 @@ as $$
       ('pause_queue', 'function', '{admin}', '0001', 'queue'),
       ('resume_queue', 'function', '{admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
-      ('drop_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),
-      ('subscribe', 'function', '{admin}', '0001', 'queue'),
-      ('unsubscribe', 'function', '{admin}', '0001', 'queue'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
       ('cancel', 'function', '{admin}', '0001', 'job'),
       ('cancel_tree', 'function', '{admin}', '0001', 'job'),
       ('restore_job', 'function', '{admin}', '0002', 'job'),
@@ -2637,6 +2665,7 @@ as $$
       ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
       ('workers', 'view', '{observer,admin}', '0002', 'all'),
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -11307,6 +11336,17 @@ comment on column subscriptions.pattern is 'Topic pattern: * matches one word, #
 comment on column subscriptions.queue is 'Queue name.';
 comment on column subscriptions.created_at is 'When the subscription was created.';
 
+-- remote_subscriptions: the patterns to which queues of other shards subscribe.
+create or replace view remote_subscriptions as
+select s.pattern, _remote_shard(s.queue_id) as shard
+from subscription s
+where _remote_shard(s.queue_id) is not null;
+
+comment on view remote_subscriptions is
+  'The patterns to which queues of other shards subscribe, as a router has reported them.';
+comment on column remote_subscriptions.pattern is 'Topic pattern.';
+comment on column remote_subscriptions.shard is 'Number of the shard that has the subscriber.';
+
 -- dedup_keys: dedup keys that are currently held.
 create or replace view dedup_keys as
 select q.name as queue, d.key as dedup_key, d.job_id, d.until
@@ -12771,6 +12811,40 @@ $$;
 
 comment on function _check_topic is 'Private: rejects an invalid topic.';
 
+-- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
+--
+-- Locks:  none.
+-- Raises: JQ004.
+-- Notes:  A router publishes on every shard. It is recognized by its application_name, which the
+--         routers of every release set. This prevents a mistake, and is not an access check.
+create or replace function _reject_remote_topic(topic text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  example record;
+begin
+  if current_setting('application_name') = 'pgq-router' then
+    return;
+  end if;
+  select _remote_shard(r.queue_id) as shard, r.pattern into example
+  from _routes(topic) r
+  where _remote_shard(r.queue_id) is not null
+  order by 1, 2;
+  if found then
+    raise exception 'the topic has subscribers on another shard'
+      using errcode = 'JQ004',
+        detail = format(
+          'topic "%s" matches "%s" on shard %s', topic, example.pattern, example.shard),
+        hint = 'Publish through the router. In a transaction, enqueue a job whose handler does so.';
+  end if;
+end
+$$;
+
+comment on function _reject_remote_topic is 'Private: rejects a topic with subscribers on other shards, unless a router calls.';
+
 -- _routes: returns the subscriptions whose pattern matches a topic.
 --
 -- Locks:  none.
@@ -12830,7 +12904,7 @@ comment on function _routes is 'Private: returns the subscriptions whose pattern
 --
 -- Locks:  as enqueue, in queue id order.
 -- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
---         queue is subscribed.
+--         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
 --         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
@@ -12860,6 +12934,7 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  queue_ids bigint[];
   targets queue[];
   target queue;
   lane bigint;
@@ -12877,11 +12952,12 @@ begin
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
   loop
+    queue_ids := array(select r.queue_id from _routes(topic) r);
+    if _remote_queue_id(0) >= any (queue_ids) then
+      perform _reject_remote_topic(topic);
+    end if;
     targets := array(
-      select q
-      from queue q
-      where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
-      order by q.id);
+      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
     if options <> '{}' then
       perform _apply_job_options(null, options) where cardinality(targets) = 0;
       targets := array(select _apply_job_options(t, options) from unnest(targets) t);
@@ -12944,8 +13020,44 @@ comment on function publish is
   'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
   'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
   'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
-  'its own attempt and retry settings. options is as in enqueue. '
+  'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
+  'the topic has subscribers on another shard and the call does not come from a router. '
   'Errors: as enqueue, JQ004, 22023.';
+
+-- set_remote_subscriptions: replaces the stored patterns of another shard.
+--
+-- Locks:  that shard's rows of subscription.
+-- Raises: 22023 for nulls, an invalid pattern, or a shard number that is out of range.
+-- Notes:  Does not call _lock_queue_table, because a move holds that lock while the router calls
+--         this function. The router serializes its own calls.
+create or replace function set_remote_subscriptions(shard integer, patterns text[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('set_remote_subscriptions');
+  if shard is null or patterns is null then
+    raise exception 'shard and patterns must not be null' using errcode = '22023';
+  elsif shard not between 0 and 127 then
+    raise exception 'shard must be between 0 and 127'
+      using errcode = '22023', detail = format('shard = %s', shard);
+  end if;
+  perform _check_pattern(p) from unnest(patterns) p;
+  delete from subscription s
+  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
+  insert into subscription (queue_id, pattern, created_at)
+  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  on conflict do nothing;
+end
+$$;
+
+comment on function set_remote_subscriptions is
+  'Replaces the list of patterns to which queues of another shard subscribe. A router calls it. '
+  'Afterwards, publish raises JQ004 for a topic that matches one, unless a router forwards the '
+  'call. Errors: 22023.';
 
 -- subscribe: subscribes a queue to the topics that match a pattern.
 --
@@ -17026,7 +17138,8 @@ comment on function change_jobs is
   'id order, including other members of a tree that is cancelled or redriven. The outcome is '
   '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
   'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '
-  'are not selected. With cascade, cancel includes descendants that do not match. With dry_run, '
+  'are not selected. The cursor ''AFTER:LAST'' selects the ids above AFTER and up to LAST. '
+  'With cascade, cancel includes descendants that do not match. With dry_run, '
   'no job is locked or changed. Errors: JQ001, JQ003, JQ005, 22023.';
 
 -- _explain_backlog: returns how many due jobs precede a job in claim order, and the first.

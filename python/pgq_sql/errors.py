@@ -162,6 +162,9 @@ _BY_SQLSTATE = {
 # The client calls only the queue's functions, so an undefined function implies a missing schema.
 _BY_SQLSTATE |= dict.fromkeys(("3F000", "42883"), VersionMismatch)
 
+# Every other data exception (class 22) means that PostgreSQL rejected an argument.
+_IDS_USED_UP = "2200H"
+
 MIGRATE = "Check the name of the schema, or run `pgq migrate` (--schema NAME)."
 
 ROUTER_REJECTION = "pgq_sql: conn= on a router: "
@@ -197,7 +200,7 @@ def from_database(error: BaseException) -> PgqError | None:
             hint="Omit conn=, pass a connection to the queue's shard, or use pgq_sql.outbox.",
         )
     kind = _BY_SQLSTATE.get(sqlstate)
-    if kind is None and sqlstate.startswith("22"):
+    if kind is None and sqlstate.startswith("22") and sqlstate != _IDS_USED_UP:
         kind = InvalidArgument
     if kind is None:
         return None

@@ -12,8 +12,10 @@ create table subscription (
 create index subscription_words on subscription ((pattern || '.'));
 
 comment on table subscription is
-  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue.';
-comment on column subscription.queue_id is 'Id of the queue.';
+  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue. '
+  'set_remote_subscriptions writes the rows of other shards.';
+comment on column subscription.queue_id is
+  'Id of the queue, or _remote_queue_id for the queues of another shard.';
 comment on column subscription.pattern is
   'Dot-separated words; * matches one word and # any number of words.';
 comment on column subscription.created_at is 'Database time at subscribe.';

@@ -2852,11 +2852,12 @@ as $$
       ('pause_queue', 'function', '{admin}', '0001', 'queue'),
       ('resume_queue', 'function', '{admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
-      ('drop_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
       ('import_jobs', 'function', '{admin}', '0002', 'shard'),
-      ('subscribe', 'function', '{admin}', '0001', 'queue'),
-      ('unsubscribe', 'function', '{admin}', '0001', 'queue'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
       ('cancel', 'function', '{admin}', '0001', 'job'),
       ('cancel_tree', 'function', '{admin}', '0001', 'job'),
       ('restore_job', 'function', '{admin}', '0002', 'job'),
@@ -2906,6 +2907,7 @@ as $$
       ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
       ('workers', 'view', '{observer,admin}', '0002', 'all'),
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -4293,6 +4295,34 @@ $$;
 
 comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again, and resets its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.';
 
+create or replace function _reject_remote_topic(topic text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  example record;
+begin
+  if current_setting('application_name') = 'pgq-router' then
+    return;
+  end if;
+  select _remote_shard(r.queue_id) as shard, r.pattern into example
+  from _routes(topic) r
+  where _remote_shard(r.queue_id) is not null
+  order by 1, 2;
+  if found then
+    raise exception 'the topic has subscribers on another shard'
+      using errcode = 'JQ004',
+        detail = format(
+          'topic "%s" matches "%s" on shard %s', topic, example.pattern, example.shard),
+        hint = 'Publish through the router. In a transaction, enqueue a job whose handler does so.';
+  end if;
+end
+$$;
+
+comment on function _reject_remote_topic is 'Private: rejects a topic with subscribers on other shards, unless a router calls.';
+
 create or replace function _release_keys(items loose_end[], undone boolean)
 returns void
 language plpgsql
@@ -4337,6 +4367,22 @@ begin
   end if;
 end
 $$;
+
+create or replace function _remote_queue_id(shard integer)
+returns bigint
+language sql
+immutable
+return -1 - shard::bigint;
+
+comment on function _remote_queue_id is 'Private: returns the subscription.queue_id that stands for the queues of another shard.';
+
+create or replace function _remote_shard(queue_id bigint)
+returns integer
+language sql
+immutable
+return case when queue_id < 0 then (-1 - queue_id)::integer end;
+
+comment on function _remote_shard is 'Private: returns the shard that a subscription.queue_id stands for, or null for a queue.';
 
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
@@ -6171,6 +6217,16 @@ begin
 end
 $$;
 
+comment on function change_jobs is
+  'Applies an action (cancel, promote, suspend, resume, redrive or discard) to the next n jobs '
+  'that match a filter; see find_jobs. The filter must not be empty. Returns one row per job, in '
+  'id order, including other members of a tree that is cancelled or redriven. The outcome is '
+  '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
+  'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '
+  'are not selected. The cursor ''AFTER:LAST'' selects the ids above AFTER and up to LAST. '
+  'With cascade, cancel includes descendants that do not match. With dry_run, '
+  'no job is locked or changed. Errors: JQ001, JQ003, JQ005, 22023.';
+
 create or replace function claim(
   queue text,
   worker text,
@@ -7493,6 +7549,120 @@ begin
 end
 $$;
 
+create or replace function publish(
+  topic text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  group_key text default null,
+  headers jsonb default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  expires_in interval default null,
+  strict boolean default false,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  queue_ids bigint[];
+  targets queue[];
+  target queue;
+  lane bigint;
+  clock timestamptz;
+begin
+  perform _check_topic(topic);
+  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
+    timed => num_nonnulls(delay, run_at) > 0);
+  perform _check_group(group_key);
+  perform _check_duration('expires_in', expires_in);
+  if strict is null then
+    raise exception 'strict must not be null' using errcode = '22023';
+  end if;
+  priority := coalesce(priority, 0);
+  headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
+
+  loop
+    queue_ids := array(select r.queue_id from _routes(topic) r);
+    if _remote_queue_id(0) >= any (queue_ids) then
+      perform _reject_remote_topic(topic);
+    end if;
+    targets := array(
+      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
+    if options <> '{}' then
+      perform _apply_job_options(null, options) where cardinality(targets) = 0;
+      targets := array(select _apply_job_options(t, options) from unnest(targets) t);
+      perform _check_alignment(options, dedup_mode, dedup_for);
+    end if;
+    -- Validate against the smallest max_payload, and even if no queue is subscribed.
+    select * into target from unnest(targets) t order by t.max_payload limit 1;
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+    if strict and cardinality(targets) = 0 then
+      raise exception 'no queue has subscribed to the topic'
+        using errcode = 'JQ004',
+          detail = format('topic "%s"', topic),
+          hint = 'Subscribe a queue, or publish without strict.';
+    end if;
+    exit when dedup_key is null and coalesce(options - 'keep_done', '{}') = '{}'
+      and not exists (select from unnest(targets) t where t.policy <> 'standard');
+    begin
+      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
+        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
+        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
+        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
+        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
+        headers => headers, options => case when t.policy <> 'singleton' then options
+          else options - '{dedup_aligned,dedup_offset}'::text[] end)
+      from unnest(targets) t;
+      return cardinality(targets)::bigint;
+    exception when sqlstate 'JQ001' then
+      -- A queue was dropped concurrently. Route again.
+    end;
+  end loop;
+
+  foreach target in array targets loop
+    lane := _lane_id(target.id, priority);
+    clock := _register_producer(lane);
+    if priority <> 0 or group_key is not null then
+      perform _add_lane(lane, ordered => group_key is not null);
+    end if;
+  end loop;
+  run_at := case when delay is null then greatest(clock, run_at)
+    else clock + _fixed_interval(delay) end;
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+    headers, payload
+  )
+  select _lane_id(t.id, priority), run_at, clock, t.version,
+    case when group_key is not null then _turn_queued() end,
+    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in),
+    t.keep_done, group_key, headers, payload
+  from unnest(targets) t;
+  if run_at < clock + interval '1 minute' then
+    perform _notify_if_idle(t.id) from unnest(targets) t;
+  end if;
+  return cardinality(targets)::bigint;
+end
+$$;
+
+comment on function publish is
+  'Adds one job to every queue with a subscription that matches the topic, in the caller''s '
+  'transaction. Returns the number of matching queues; if there is none, returns 0, or raises '
+  'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
+  'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
+  'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
+  'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
+  'the topic has subscribers on another shard and the call does not come from a router. '
+  'Errors: as enqueue, JQ004, 22023.';
+
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -7869,6 +8039,35 @@ begin
 end
 $$;
 
+create or replace function set_remote_subscriptions(shard integer, patterns text[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('set_remote_subscriptions');
+  if shard is null or patterns is null then
+    raise exception 'shard and patterns must not be null' using errcode = '22023';
+  elsif shard not between 0 and 127 then
+    raise exception 'shard must be between 0 and 127'
+      using errcode = '22023', detail = format('shard = %s', shard);
+  end if;
+  perform _check_pattern(p) from unnest(patterns) p;
+  delete from subscription s
+  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
+  insert into subscription (queue_id, pattern, created_at)
+  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  on conflict do nothing;
+end
+$$;
+
+comment on function set_remote_subscriptions is
+  'Replaces the list of patterns to which queues of another shard subscribe. A router calls it. '
+  'Afterwards, publish raises JQ004 for a topic that matches one, unless a router forwards the '
+  'call. Errors: 22023.';
+
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -8191,6 +8390,10 @@ comment on table schedule_declaration is 'Lists of schedules. Written by declare
 
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
+comment on table subscription is
+  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue. '
+  'set_remote_subscriptions writes the rows of other shards.';
+
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
 
 comment on column job.redrives is
@@ -8206,6 +8409,18 @@ comment on column moved_jobs.last_id is 'Highest id in job_ids.';
 comment on column moved_jobs.moved_at is 'Database time of the move.';
 
 comment on column moved_jobs.shard is 'Number of the shard that received the jobs.';
+
+create or replace view remote_subscriptions as
+select s.pattern, _remote_shard(s.queue_id) as shard
+from subscription s
+where _remote_shard(s.queue_id) is not null;
+
+comment on column remote_subscriptions.pattern is 'Topic pattern.';
+
+comment on column remote_subscriptions.shard is 'Number of the shard that has the subscriber.';
+
+comment on view remote_subscriptions is
+  'The patterns to which queues of other shards subscribe, as a router has reported them.';
 
 comment on column schedule_declaration.application is 'Name of the application.';
 
@@ -8236,6 +8451,9 @@ comment on column schedule_owner.schedule is 'Name of the schedule.';
 
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
+
+comment on column subscription.queue_id is
+  'Id of the queue, or _remote_queue_id for the queues of another shard.';
 
 comment on function _batch_items is null;
 

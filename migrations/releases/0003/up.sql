@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment},
-    {access_grant, share row exclusive}}');
+    {subscription, comment}, {access_grant, share row exclusive}}');
 end $$;
 
 create sequence last_sweep minvalue -9223372036854775807 start 0;

@@ -23,6 +23,9 @@ PORTABLE_FORMATS = {
     "double precision": ("extra_float_digits", "3"),
 }
 
+# The router calls these functions on shards, but does not forward its clients' calls of them.
+_INTERNAL_CALLS = {"set_remote_subscriptions"}
+
 
 def generate(catalog: Catalog, schema: str) -> str:
     """Return the statements that install or upgrade a router. They need one transaction."""
@@ -42,7 +45,7 @@ def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
     yield "create extension if not exists plproxy schema pg_catalog;"
     yield f"create schema if not exists {quoted};"
     yield set_path(schema)
-    yield from map(_source, ("tables", "connections", "routing", "shards"))
+    yield from map(_source, ("tables", "connections", "routing", "shards", "topics"))
     for name, columns in catalog.types.items():
         create = f"create type {name} as ({_declare(columns)})"
         yield f"do $$ begin {create}; exception when duplicate_object then end $$;\n"
@@ -54,9 +57,11 @@ def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
     for function in catalog.functions:
         row_type = function.result.removeprefix("SETOF ")
         columns = function.outputs or (catalog.views | catalog.types).get(row_type, [])
-        if not isinstance(FUNCTIONS[function.name], Rejected):
-            received = ", ".join(map(_received, function.input_types, count(2)))
-            call = f"{quoted}.{function.name}({received})"
+        if function.name in _INTERNAL_CALLS or not isinstance(FUNCTIONS[function.name], Rejected):
+            received = list(map(_received, function.input_types, count(2)))
+            if function.name == "publish":
+                received[0] = _as_router(received[0])
+            call = f"{quoted}.{function.name}({', '.join(received)})"
             yield _remote(function, columns, call)
         yield (
             f"create or replace function {function.name}({function.arguments})\n"
@@ -66,6 +71,7 @@ def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
     # Functions run as their caller, who needs the private ones too. The shards check every call.
     yield f"grant execute on all functions in schema {quoted} to public;"
     yield _source("access").format(objects=",\n      ".join(_restricted(catalog)))
+    yield "do $$ begin perform _share_all_patterns(); end $$;"
 
 
 def _restricted(catalog: Catalog) -> Iterator[str]:
@@ -105,6 +111,11 @@ def _received(kind: str, number: int) -> str:
         return f"${number}"
     # An array arrives as text, so that the shard's own array_nulls does not apply to it.
     return f"case when set_config('array_nulls', 'on', true) = 'on' then ${number}::{kind} end"
+
+
+def _as_router(argument: str) -> str:
+    """Identify the router to a shard, although its address may set another application_name."""
+    return f"case when set_config('application_name', 'pgq-router', true) <> '' then {argument} end"
 
 
 def _body(function: Function, columns: Columns, catalog: Catalog) -> str:

@@ -140,6 +140,13 @@ class _Cluster:
             is_0002 = value(conn, "select schema_version()") == "0002"
             yield (MoveShard0002 if is_0002 else MoveShard)(conn, client)
 
+    def share_patterns(self, shard: int) -> None:
+        """Tell the other shards to which patterns the queues of a shard subscribe."""
+        with self.router() as router:
+            router.add_notice_handler(lambda n: self.warn(f"{n.message_primary}. {n.message_hint}"))
+            if _checks_topics(router):
+                router.execute("select _share_patterns(%s::integer, true)", [shard])
+
     def unfinished(self) -> list[_journal.Entry]:
         with self.router() as router:
             return _journal.entries(router)
@@ -153,6 +160,7 @@ class _Cluster:
             home, other, new_shard = entry.source, entry.target, None
             ids, last_job_id = entry.target_queue_ids or [], entry.target_last_job_id
         kept = 0
+        self.share_patterns(home)
         with self.router() as router:
             with self.shard(router, home) as routed:
                 for queue in routed.existing(entry.paused):
@@ -161,6 +169,7 @@ class _Cluster:
                 with self.shard(router, other) as stale:
                     if ids := stale.remaining(entry.queues, ids):
                         _, kept = stale.delete(ids, last_job_id, new_shard)
+            self.share_patterns(other)
             _journal.end(router, entry.id)
         if kept:
             self.warn(
@@ -201,6 +210,8 @@ class _Move:
             new.conn.commit()
             self.routing = True
             router.commit()
+            # The source must reject a publish from the moment at which it has lost the subscriber.
+            cluster.share_patterns(self.target)
             old.conn.commit()
         for entry in cluster.unfinished():
             if entry.id == entry_id:
@@ -243,6 +254,12 @@ class _Move:
             with cluster.router() as router:
                 shards = source, self.target
                 self.entry_id = _journal.begin(router, self.queues, paused, shards, ids)
+            unchecked = old.subscriptions(self.queues) and not _checks_topics(guard)
+        if unchecked:
+            cluster.warn(
+                f"a publish on shard {source} will miss the moved subscribers and raise no error."
+                " To get one, run `pgq migrate` on every shard, then `pgq router upgrade`."
+            )
         for worker, moving, staying in split:
             cluster.warn(
                 f'worker "{worker}" serves queues that move to shard {self.target}'
@@ -294,3 +311,8 @@ class _Move:
         last_job_ids = last_job_id, new.lock(new_ids)[1]
         with self.cluster.router() as journal:
             _journal.record_copy(journal, entry_id, new_ids, last_job_ids, self.counts)
+
+
+def _checks_topics(router: Connection) -> bool:
+    """Return whether the router's release copies patterns between shards."""
+    return bool(value(router, "select to_regproc('_on_set_remote_subscriptions') is not null"))

@@ -94,6 +94,8 @@ _CUSTOM: dict[str, Route] = {
     "list_jobs": Body("page", "queue"),
     "find_jobs": Body("page", _FILTER_QUEUE),
     **_each("unschedule pause_schedule resume_schedule", Body("named_schedule")),
+    **_each("unsubscribe drop_queue", Body("remove_patterns")),
+    "subscribe": Body("subscribe"),
     "change_jobs": Body("change_jobs"),
     "child_counts": Body("child_counts"),
     "doctor": Body("doctor"),
@@ -107,7 +109,7 @@ _CUSTOM: dict[str, Route] = {
 # A listed queue must be one that calls can reach. doctor() reports the others.
 _CUSTOM_VIEWS = dict.fromkeys(
     ("queue_options", "queues"), Merge("where _placed_on(r.queue) = s.number")
-)
+) | {"remote_subscriptions": Merge("group by r.pattern, r.shard")}
 
 FUNCTIONS = {
     name: _CUSTOM[name] if function.route == "custom" else _STANDARD[function.route]

@@ -22,7 +22,6 @@ from ._render import redirect, render, url
 BATCH = 10_000
 """The number of jobs that one confirmation selects. They change in one transaction."""
 
-_IDS_PER_SHARD = 1 << 46
 _MORE = "More jobs may remain. Repeat the action, or use the command line to change them all."
 _UNCHANGED = "No job was changed. Go back and confirm again."
 _CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb,
@@ -51,6 +50,7 @@ def _confirm(
         name=name,
         action=ACTIONS[name],
         count=len(ids),
+        first_id=min(ids, default=0),
         last_id=max(ids, default=0),
         selection=selection,
         back=back,
@@ -107,12 +107,10 @@ def matching(request: Request) -> Response:
         return _confirm(request, ids, given, url(request, "/jobs", **given), notes)
 
     count = _confirmed(request, "count")
-    # A cursor is a range of ids. This one excludes the jobs enqueued after the confirmed ones.
-    last_id, is_router = _confirmed(request, "last_id"), client_of(request).is_router()
-    # A router's batch is on one shard. New jobs on earlier shards have lower ids.
-    first_id = last_id - last_id % _IDS_PER_SHARD if is_router else 0
-    cursor = f"{max(first_id - 1, 0)}:{last_id}"
-    for dry_run, verify in _passes(is_router):
+    # The range of the confirmed ids excludes newer jobs, and the jobs of other shards.
+    first_id = integer("first_id", request.state.form.get("first_id", "0"))
+    cursor = f"{max(first_id - 1, 0)}:{_confirmed(request, 'last_id')}"
+    for dry_run, verify in _passes(client_of(request).is_router()):
         with translated(), database_of(client_of(request)).borrow() as conn, conn.transaction():
             rows = select(request, columns, _CHANGE, conn, cursor=cursor, dry_run=dry_run, **values)
             outcomes = [row["outcome"] for row in rows]

@@ -70,5 +70,6 @@ comment on function change_jobs is
   'id order, including other members of a tree that is cancelled or redriven. The outcome is '
   '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
   'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '
-  'are not selected. With cascade, cancel includes descendants that do not match. With dry_run, '
+  'are not selected. The cursor ''AFTER:LAST'' selects the ids above AFTER and up to LAST. '
+  'With cascade, cancel includes descendants that do not match. With dry_run, '
   'no job is locked or changed. Errors: JQ001, JQ003, JQ005, 22023.';

@@ -2,7 +2,7 @@
 --
 -- Locks:  as enqueue, in queue id order.
 -- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
---         queue is subscribed.
+--         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
 --         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
@@ -32,6 +32,7 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  queue_ids bigint[];
   targets queue[];
   target queue;
   lane bigint;
@@ -49,11 +50,12 @@ begin
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
   loop
+    queue_ids := array(select r.queue_id from _routes(topic) r);
+    if _remote_queue_id(0) >= any (queue_ids) then
+      perform _reject_remote_topic(topic);
+    end if;
     targets := array(
-      select q
-      from queue q
-      where q.current and q.id = any (array(select r.queue_id from _routes(topic) r))
-      order by q.id);
+      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
     if options <> '{}' then
       perform _apply_job_options(null, options) where cardinality(targets) = 0;
       targets := array(select _apply_job_options(t, options) from unnest(targets) t);
@@ -116,5 +118,6 @@ comment on function publish is
   'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
   'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
   'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
-  'its own attempt and retry settings. options is as in enqueue. '
+  'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
+  'the topic has subscribers on another shard and the call does not come from a router. '
   'Errors: as enqueue, JQ004, 22023.';

@@ -204,6 +204,7 @@ def call_every_method(call, role, forever):
     record("subscribe", "orders.*", "q")
     record("test_routing", "orders.eu")
     record("publish", "orders.eu", PAYLOAD, headers={SPECIAL: SPECIAL}, strict=True)
+    record("set_remote_subscriptions", 1, ["remote.#"])
     record("unsubscribe", "orders.*", "q")
     record("purge_queue", "q")
     record("enqueue_many", "q", [PAYLOAD, 2])

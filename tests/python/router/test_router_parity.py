@@ -196,7 +196,7 @@ def test_calls_match_one_server(cluster, conn, connect):
 def test_every_route_is_compared():
     routed = {name for name, route in FUNCTIONS.items() if not isinstance(route, Rejected)}
     compared = {re.match(r"\w+", call)[0] for call in CALLS}
-    differ = {"doctor", "grant_access", "revoke_access", "shard_number"}
+    differ = {"doctor", "grant_access", "remote_subscriptions", "revoke_access", "shard_number"}
     assert routed | VIEWS.keys() == compared | differ
 
 

@@ -78,6 +78,19 @@ def test_bad_jobs_do_not_affect_others(client):
     assert (payloads(client), payloads(client, "later")) == ([1, 2, 3, "x" * 3000], [4])
 
 
+@pytest.mark.parametrize(("dead_group", "order"), [("skip", [1, 3, 2]), ("block", [1, 2, 3])])
+def test_order_of_a_group_with_a_rejected_job(client, dead_group, order):
+    client.alter_queue("out", dead_group=dead_group)
+    client.alter_queue("q", max_payload=2000)
+    for n in (1, 2, 3):
+        client.enqueue_outbox("out", "q", [n, "x" * 3000 * (n == 2)], group_key="g")
+    forward(client)
+    client.alter_queue("q", max_payload=4000)
+    client.redrive(queue="out")
+    forward(client)
+    assert [n for n, _ in payloads(client)] == order
+
+
 @pytest.mark.parametrize("option", ["dedup_key", "external_id"])
 def test_deliveries_lock_keys_in_one_order(client, conn, connect, option):
     for key in "baab":

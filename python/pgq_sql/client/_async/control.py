@@ -143,6 +143,15 @@ class Controlling(BaseClient):
         changed: bool = await self._value(conn, "unsubscribe", pattern=pattern, queue=queue)
         return changed
 
+    async def set_remote_subscriptions(
+        self, shard: int, patterns: Sequence[str], *, conn: AsyncJoinable | None = None
+    ) -> None:
+        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
+
+        A router does this itself. Requires schema release 0003.
+        """
+        await self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
+
     async def cancel(
         self, job_id: int, cascade: bool = False, *, conn: AsyncJoinable | None = None
     ) -> Cancelled:

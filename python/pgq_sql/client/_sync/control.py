@@ -133,6 +133,15 @@ class Controlling(BaseClient):
         changed: bool = self._value(conn, "unsubscribe", pattern=pattern, queue=queue)
         return changed
 
+    def set_remote_subscriptions(
+        self, shard: int, patterns: Sequence[str], *, conn: Joinable | None = None
+    ) -> None:
+        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
+
+        A router does this itself. Requires schema release 0003.
+        """
+        self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
+
     def cancel(
         self, job_id: int, cascade: bool = False, *, conn: Joinable | None = None
     ) -> Cancelled:

@@ -15,6 +15,13 @@ language sql
 immutable
 return ('placement'::regclass::oid::bigint << 32) | 1024;
 
+-- _patterns_lock_key: serializes the copying of patterns between shards.
+create or replace function _patterns_lock_key()
+returns bigint
+language sql
+immutable
+return ('placement'::regclass::oid::bigint << 32) | 1025;
+
 -- _json_ids: returns the job ids at a JSON path. The shard rejects other values.
 create or replace function _json_ids(document jsonb, path jsonpath)
 returns bigint[]

@@ -182,7 +182,9 @@ begin
     raise exception 'the new address is not a copy of shard %', added
       using errcode = 'JQ004', detail = format('it lacks queue "%s"', conflict),
         hint = 'To add another shard, number it with pgq migrate --shard.';
-  elsif previous is not null or added = 0 then
+  end if;
+  perform _share_all_patterns();
+  if previous is not null or added = 0 then
     return;
   end if;
 

@@ -33,4 +33,10 @@ begin
   from unnest(reached) s, _on_schedules(s, true) r
   group by r.name
   having count(*) > 1;
+  return query
+  select 'warning', 'outdated subscriptions', 'shard ' || o.holder,
+    format('its copy of the subscriptions of shard %s is outdated, so a publish on it can miss '
+      'a subscriber or fail', o.origin),
+    'Run pgq router upgrade. Change subscriptions only through the router.'
+  from _outdated_patterns(reached) o;
 end

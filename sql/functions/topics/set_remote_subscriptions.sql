@@ -1,0 +1,34 @@
+-- set_remote_subscriptions: replaces the stored patterns of another shard.
+--
+-- Locks:  that shard's rows of subscription.
+-- Raises: 22023 for nulls, an invalid pattern, or a shard number that is out of range.
+-- Notes:  Does not call _lock_queue_table, because a move holds that lock while the router calls
+--         this function. The router serializes its own calls.
+create or replace function set_remote_subscriptions(shard integer, patterns text[])
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('set_remote_subscriptions');
+  if shard is null or patterns is null then
+    raise exception 'shard and patterns must not be null' using errcode = '22023';
+  elsif shard not between 0 and 127 then
+    raise exception 'shard must be between 0 and 127'
+      using errcode = '22023', detail = format('shard = %s', shard);
+  end if;
+  perform _check_pattern(p) from unnest(patterns) p;
+  delete from subscription s
+  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
+  insert into subscription (queue_id, pattern, created_at)
+  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  on conflict do nothing;
+end
+$$;
+
+comment on function set_remote_subscriptions is
+  'Replaces the list of patterns to which queues of another shard subscribe. A router calls it. '
+  'Afterwards, publish raises JQ004 for a topic that matches one, unless a router forwards the '
+  'call. Errors: 22023.';
