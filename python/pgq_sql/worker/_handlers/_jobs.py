@@ -16,6 +16,7 @@ from ...client import AsyncClient, Client
 from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
 from ...models import Child
 from .._runtime._call_timeout import CallTimeout
+from ._frozen import constructor
 from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
 from ._progress import GET_PROGRESS_RELEASE, decode_progress, send_progress, sending_text
 from ._transaction import WorkerContext, job_transaction, require_acked, require_context
@@ -203,8 +204,8 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
 def job_factory(client: Client | AsyncClient, call_timeout: CallTimeout) -> Callable[..., HeldJob]:
     """Return the constructor of jobs whose transactions use `client`, which decides their class."""
     if isinstance(client, Client):
-        return partial(RunningJob, _context=WorkerContext(client, call_timeout))
-    return partial(AsyncRunningJob, _context=WorkerContext(client, call_timeout))
+        return partial(constructor(RunningJob), _context=WorkerContext(client, call_timeout))
+    return partial(constructor(AsyncRunningJob), _context=WorkerContext(client, call_timeout))
 
 
 def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
