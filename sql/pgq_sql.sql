@@ -7336,11 +7336,11 @@ begin
     insert into dedup (queue_id, key, job_id, sweep_at)
     values (_take_free_key.queue_id, _take_free_key.key, id, _keep_key_until(id, null))
     on conflict do nothing;
-  elsif existing.job_id = 0 then
+  elsif existing.job_id = _no_job() then
     id := _next_job_id();
     update dedup d
     set job_id = id, until = null, sweep_at = _keep_key_until(id, d.sweep_at)
-    where d.ctid = existing.row_id and d.job_id = 0;
+    where d.ctid = existing.row_id and d.job_id = _no_job();
   end if;
   return case when found then id end;
 end
@@ -8853,7 +8853,8 @@ begin
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
     c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
-    and not exists (select from _key_row(c.queue_id, c.key) k where k.job_id not in (0, c.job_id));
+    and not exists (
+      select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));
 end
 $$;
 
@@ -9567,7 +9568,8 @@ begin
     order by 1, 2
   ), received as (
     insert into dedup as d (queue_id, key, job_id, until, sweep_at)
-    select target.id, g.key, 0, kept_until, date_trunc('minute', kept_until) + interval '2 min'
+    select target.id, g.key, _no_job(), kept_until,
+      date_trunc('minute', kept_until) + interval '2 min'
     from given g
     order by g.key
     on conflict do nothing
@@ -19781,7 +19783,8 @@ begin
         where k.queue_id = q.id
           and k.sweep_at <= clock
           and k.sweep_at >= coalesce(
-            (select m.head from _watermark(-q.id) m where m.head <= clock), '-infinity')
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
         union all
         select from passed_over p where p.queue_id = q.id));
 end

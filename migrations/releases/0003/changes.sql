@@ -294,7 +294,8 @@ begin
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
     c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
-    and not exists (select from _key_row(c.queue_id, c.key) k where k.job_id not in (0, c.job_id));
+    and not exists (
+      select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));
 end
 $$;
 
@@ -3588,7 +3589,8 @@ begin
         where k.queue_id = q.id
           and k.sweep_at <= clock
           and k.sweep_at >= coalesce(
-            (select m.head from _watermark(-q.id) m where m.head <= clock), '-infinity')
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
         union all
         select from passed_over p where p.queue_id = q.id));
 end
@@ -5956,6 +5958,36 @@ begin
 end
 $$;
 
+create or replace function _take_free_key(queue_id bigint, key text)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  existing record;
+  id bigint;
+begin
+  select k.row_id, k.job_id into existing from _key_row(queue_id, key) k;
+  if not found then
+    id := _next_job_id();
+    insert into dedup (queue_id, key, job_id, sweep_at)
+    values (_take_free_key.queue_id, _take_free_key.key, id, _keep_key_until(id, null))
+    on conflict do nothing;
+  elsif existing.job_id = _no_job() then
+    id := _next_job_id();
+    update dedup d
+    set job_id = id, until = null, sweep_at = _keep_key_until(id, d.sweep_at)
+    where d.ctid = existing.row_id and d.job_id = _no_job();
+  end if;
+  return case when found then id end;
+end
+$$;
+
 comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
 
 create or replace function _take_new_external_id(queue_id bigint, external_id text)
@@ -6745,7 +6777,8 @@ begin
     order by 1, 2
   ), received as (
     insert into dedup as d (queue_id, key, job_id, until, sweep_at)
-    select target.id, g.key, 0, kept_until, date_trunc('minute', kept_until) + interval '2 min'
+    select target.id, g.key, _no_job(), kept_until,
+      date_trunc('minute', kept_until) + interval '2 min'
     from given g
     order by g.key
     on conflict do nothing

@@ -24,11 +24,11 @@ begin
     insert into dedup (queue_id, key, job_id, sweep_at)
     values (_take_free_key.queue_id, _take_free_key.key, id, _keep_key_until(id, null))
     on conflict do nothing;
-  elsif existing.job_id = 0 then
+  elsif existing.job_id = _no_job() then
     id := _next_job_id();
     update dedup d
     set job_id = id, until = null, sweep_at = _keep_key_until(id, d.sweep_at)
-    where d.ctid = existing.row_id and d.job_id = 0;
+    where d.ctid = existing.row_id and d.job_id = _no_job();
   end if;
   return case when found then id end;
 end

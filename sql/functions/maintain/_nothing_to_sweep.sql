@@ -40,7 +40,8 @@ begin
         where k.queue_id = q.id
           and k.sweep_at <= clock
           and k.sweep_at >= coalesce(
-            (select m.head from _watermark(-q.id) m where m.head <= clock), '-infinity')
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
         union all
         select from passed_over p where p.queue_id = q.id));
 end

@@ -33,6 +33,7 @@ begin
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
     c.dedup_for, c.dedup_max_wait, null, null, c.on_dead, c.headers, null))
   where exists (select from queue v where v.id = target.id and v.current)
-    and not exists (select from _key_row(c.queue_id, c.key) k where k.job_id not in (0, c.job_id));
+    and not exists (
+      select from _key_row(c.queue_id, c.key) k where k.job_id not in (_no_job(), c.job_id));
 end
 $$;

@@ -38,7 +38,8 @@ begin
     order by 1, 2
   ), received as (
     insert into dedup as d (queue_id, key, job_id, until, sweep_at)
-    select target.id, g.key, 0, kept_until, date_trunc('minute', kept_until) + interval '2 min'
+    select target.id, g.key, _no_job(), kept_until,
+      date_trunc('minute', kept_until) + interval '2 min'
     from given g
     order by g.key
     on conflict do nothing
