@@ -6295,6 +6295,7 @@ begin
       where _queue_of(j.lane_id) = target.id
         and j.group_key is not null
         and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
       order by j.group_key desc
       limit 1
     )) || '+';
@@ -6350,6 +6351,24 @@ immutable
 return row(0, queue_id, null, group_key, true)::loose_end;
 
 comment on function _slot_item is 'Private: returns a cleanup item for one free slot of a group, for _unpark_group_jobs.';
+
+-- _spread_clock: returns the time from which each of n jobs of a batch with groups counts its run
+-- time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A search in a group starts at the time of the queue's tail (_queue_tail), and job_place
+--         has no id to break ties. If a large batch shared one run_at, each claim would pass all
+--         of the group's finished jobs that a held snapshot can see.
+--         Inserting 100 jobs takes longer than a microsecond, so later jobs still follow the batch.
+create or replace function _spread_clock(clock timestamptz, n integer)
+returns timestamptz[]
+language sql
+stable
+return array(
+  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
+
+comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
 -- _suspend_job: suspends a job. Returns false if it is running, suspended or gone.
 --
@@ -9071,6 +9090,7 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
+  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -9084,6 +9104,9 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
   if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
     shared.retry_max_delay) > 0
   then
@@ -9099,16 +9122,18 @@ begin
       max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, headers, payload
     )
-    select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(shared.expires_in, target.expires_in),
       shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
       shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
       shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats)
-    ) u (payload, headers, priority, group_key, delay, run_at)
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
     returning id, run_at

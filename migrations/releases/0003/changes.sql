@@ -2524,6 +2524,7 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
+  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -2537,6 +2538,9 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
   if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
     shared.retry_max_delay) > 0
   then
@@ -2552,16 +2556,18 @@ begin
       max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, headers, payload
     )
-    select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(shared.expires_in, target.expires_in),
       shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
       shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
       shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats)
-    ) u (payload, headers, priority, group_key, delay, run_at)
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
     returning id, run_at
@@ -4710,6 +4716,81 @@ return interval '1 hour';
 
 comment on function _rollout_period is 'Private: returns the time for which a replaced list of schedules cannot return.';
 
+create or replace function _rotate_groups(
+  target queue,
+  lane bigint,
+  n integer,
+  excluded text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashagg = off
+set jit = off
+as $$
+declare
+  origin group_cursor;
+  bound text collate "C";
+  wrapped boolean := false;
+  groups text[] := array[]::text[];
+  runnable boolean;
+  skipped integer := 0;
+begin
+  select * into origin
+  from group_cursor c where c.lane_id = lane order by c.step desc, c.writer desc limit 1;
+  bound := coalesce(origin.group_key, '');
+  <<search>>
+  loop
+    for bound, runnable in
+      select * from _groups_below(
+        target.id, target.group_limit, lane, bound, n + skipped, tail, clock)
+    loop
+      exit search when wrapped and bound < origin.group_key;
+      if runnable and bound <> all (excluded)
+        and pg_try_advisory_xact_lock(_group_lock_key(target.id, bound))
+      then
+        groups := groups || bound;
+        exit search when cardinality(groups) = n;
+      else
+        skipped := skipped + 1;
+        exit search when skipped = 500;
+      end if;
+    end loop;
+    continue when found;
+    exit when wrapped;
+    wrapped := true;
+    -- Any suffix makes the highest key an exclusive upper bound.
+    bound := greatest((
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key desc
+      limit 1
+    ), (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+      order by j.group_key desc
+      limit 1
+    )) || '+';
+  end loop;
+  bound := case when skipped = 500 then bound else groups[cardinality(groups)] end;
+  if bound is not null then
+    perform _move_group_cursor(lane, coalesce(origin.step + 1, 0), bound);
+  end if;
+  return groups;
+end
+$$;
+
 create or replace function _round_robin_candidates(
   target queue,
   n integer,
@@ -5403,6 +5484,15 @@ return case when _locks_left() is not null
   then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
 
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
+
+create or replace function _spread_clock(clock timestamptz, n integer)
+returns timestamptz[]
+language sql
+stable
+return array(
+  select clock + i / 100 * interval '1 microsecond' from generate_series(0, n - 1) i order by i);
+
+comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)

@@ -68,6 +68,7 @@ begin
       where _queue_of(j.lane_id) = target.id
         and j.group_key is not null
         and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
       order by j.group_key desc
       limit 1
     )) || '+';

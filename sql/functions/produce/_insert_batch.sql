@@ -28,6 +28,7 @@ declare
   priority integer;
   lane bigint;
   clock timestamptz;
+  clocks timestamptz[];
   ids bigint[];
   first_due timestamptz;
 begin
@@ -41,6 +42,9 @@ begin
       perform _add_lane(lane, ordered => group_keys is not null);
     end if;
   end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
   if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
     shared.retry_max_delay) > 0
   then
@@ -56,16 +60,18 @@ begin
       max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, headers, payload
     )
-    select _lane_id(target.id, coalesce(u.priority, 0)), _run_time(clock, u.delay, u.run_at), clock,
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(clock, u.delay, u.run_at) + coalesce(shared.expires_in, target.expires_in),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(shared.expires_in, target.expires_in),
       shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
       shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
       shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats)
-    ) u (payload, headers, priority, group_key, delay, run_at)
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
     where _is_valid_job(
       u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
     returning id, run_at

@@ -1,9 +1,13 @@
-"""The locks of a claim and the reads of a sweep do not grow with the number of groups."""
+"""Claims and sweeps cost no more with many groups, or with many finished jobs in a group."""
 
 import pytest
 
+from harness.races.interleaving import CLOCK
 from support.groups import GROUP_LOCKS, PARKED, fill, prepare, stop_groups
 from support.sql import scalar
+
+LOAD = """select from enqueue_many(
+    'q', array_fill('1'::jsonb, '{2100}'), group_keys => array_fill('g'::text, '{2100}'))"""
 
 
 @pytest.fixture
@@ -90,3 +94,55 @@ def test_drop_queue_deletes_the_position_of_sweeps(queue):
     assert scalar(queue, "select count(*) from group_cursor") == 1
     queue.execute("select drop_queue('q', force => true)")
     assert scalar(queue, "select count(*) from group_cursor") == 0
+
+
+def advance_tail(conn):
+    """Sweeps twice, each time later than the interval between two watermarks."""
+    for _ in range(2):
+        conn.execute("""select set_config('test.ahead',
+            (current_setting('test.ahead')::interval + '2 s')::text, false)""")
+        conn.execute("select sweep()")
+
+
+@pytest.mark.parametrize(
+    ("function", "settings"),
+    [
+        ("claim", {}),
+        ("claim", {"options": {"group_order": "round_robin"}}),
+        ("claim", {"group_limit": 3}),
+        ("claim_group", {}),
+    ],
+    ids=["fifo", "round robin", "three slots", "batches"],
+)
+def test_claim_skips_the_finished_jobs_of_a_bulk_load(queue, client, connect, function, settings):
+    """The snapshot keeps the index entries of the finished jobs alive."""
+    client.alter_queue("q", **settings)
+    queue.execute(CLOCK.read_bytes())
+    queue.execute("set test.ahead = '0'")
+    report = connect(autocommit=False)
+    report.execute("set transaction isolation level repeatable read")
+    report.execute("select 1")
+    queue.execute(LOAD)
+
+    def cost(finished):
+        queue.execute(f"select ack(job_id, token) from claim_group('q', 'w', {finished})")
+        advance_tail(queue)
+        run = f"select ack(job_id, token) from {function}('q', 'w', 1)"
+        return min(buffers(queue, run) for _ in range(3))
+
+    assert 2 * cost(200) > cost(1800)
+    assert scalar(queue, "select count(*) from job") == 2100 - 2000 - 6
+
+
+def test_large_batch_keeps_its_order_and_its_explicit_run_times(queue):
+    """Run times in the past count as now. A later call follows the whole batch."""
+    queue.execute("""select from enqueue_many(
+        'q', array_fill('1'::jsonb, '{450}'), group_keys => array_fill('g'::text, '{450}'),
+        run_ats => array(
+          select case when i > 300 then timestamptz '2100-01-01'
+            when mod(i, 2) = 0 then '2000-01-01' end
+          from generate_series(1, 450) i))""")
+    last = scalar(queue, "select job_id from enqueue('q', group_key => 'g')")
+    claimed = scalar(queue, "select array_agg(job_id) from claim_group('q', 'w', 500)")
+    assert claimed == [*range(1, 301), last]
+    assert scalar(queue, "select count(*) from job where run_at = '2100-01-01'") == 150
