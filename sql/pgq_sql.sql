@@ -5374,7 +5374,7 @@ comment on function _job_of_done is 'Private: converts a row of done_job, with i
 --
 --                      redrive        restore        import            replace
 --         attempts     restart        restart        kept              restart
---         started      kept           no             kept              kept
+--         started      kept           no             kept              at its position
 --         due          now            kept           kept              by the new call
 --         group order  kept           last           kept              by the new call
 --         expiry       restarts       restarts       kept              by the new call
@@ -9266,6 +9266,14 @@ begin
     run_at := coalesce(replaced.resume_at, replaced.run_at);
   else
     run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _unstarted_token(replaced.token);
+    end if;
   end if;
   insert into job (
     id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
@@ -19847,7 +19855,7 @@ comment on function _open_claim_budget is 'Private: opens the budget for the mai
 
 -- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
 --
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_links.
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_side_rows.
 -- Raises: nothing.
 -- Notes:  A dead job that blocks its group is never purged. The longest duration means forever,
 --         because intervals are finite before PostgreSQL 17.
@@ -19886,14 +19894,13 @@ begin
     where u.before < allowed.bytes
   ), removed as (
     delete from dead_job d where d.id = any (array(select t.id from taken t))
-    returning d.id, d.linked
+    returning d.id
   )
-  select count(*), (select sum(t.size)::bigint from taken t),
-    array_agg(r.id) filter (where r.linked)
+  select count(*), (select sum(t.size)::bigint from taken t), array_agg(r.id)
   into purged, bytes, ids
   from removed r;
   perform _spend_budget('dead', purged, bytes);
-  perform _delete_links(ids);
+  perform _delete_side_rows(ids) where ids is not null;
   return purged;
 end
 $$;
@@ -20350,7 +20357,7 @@ begin
       return true;
     end if;
     perform _spend_budget('shared', batch);
-    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
+    if _sweep_side_rows(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);
@@ -20664,6 +20671,26 @@ end
 $$;
 
 comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Returns a count for each task.';
+
+-- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
+-- stored, and returns whether more may be due.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (
+    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+end
+$$;
+
+comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
 -- whether more may be left.
@@ -21110,8 +21137,7 @@ begin
 
   expired := _expire_oldest_jobs(n);
   unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
-    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
   stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(21);
+select plan(22);
 
 -- A restored job has not started.
 select create_queue(p, policy => p, keep_done => '1 day') from unnest('{short,stately}'::text[]) p;
@@ -28,6 +28,15 @@ select pg_temp.put_group('third', 'g'), pg_temp.take();
 select set_config('test.ahead', '1 s', true), restore_job(pg_temp.id('first'));
 select pg_temp.settle('ack', 'second');
 select is(pg_temp.take(), 'third', 'a restored job does not overtake a parked job of its group');
+select drop_queue('q', force => true);
+
+-- Nor has a replaced job that gets another position.
+select create_queue('q');
+select enqueue('q', '"old"', group_key => 'g', dedup_key => 'k'), pg_temp.take();
+select pg_temp.settle('retry', 'old', $$, delay => '1 h'$$), pg_temp.put_group('waiting', 'h');
+select enqueue('q', '"new"', group_key => 'h', dedup_key => 'k', dedup_mode => 'replace', delay => '1 ms');
+select set_config('test.ahead', '1.1 s', true);
+select is(pg_temp.take(), 'waiting', 'a replaced job does not overtake the jobs of its new group');
 select drop_queue('q', force => true);
 
 -- A redriven job is due.

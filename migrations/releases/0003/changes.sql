@@ -2688,6 +2688,14 @@ begin
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _unstarted_token(replaced.token);
+    end if;
+  end if;
   insert into job (
     id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
     keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
@@ -3943,14 +3951,13 @@ begin
     where u.before < allowed.bytes
   ), removed as (
     delete from dead_job d where d.id = any (array(select t.id from taken t))
-    returning d.id, d.linked
+    returning d.id
   )
-  select count(*), (select sum(t.size)::bigint from taken t),
-    array_agg(r.id) filter (where r.linked)
+  select count(*), (select sum(t.size)::bigint from taken t), array_agg(r.id)
   into purged, bytes, ids
   from removed r;
   perform _spend_budget('dead', purged, bytes);
-  perform _delete_links(ids);
+  perform _delete_side_rows(ids) where ids is not null;
   return purged;
 end
 $$;
@@ -5609,7 +5616,7 @@ begin
       return true;
     end if;
     perform _spend_budget('shared', batch);
-    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
+    if _sweep_side_rows(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);
@@ -5944,6 +5951,20 @@ begin
   perform _spend_budget('unparks', stranded);
 end
 $$;
+
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (
+    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+end
+$$;
+
+comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 create or replace function _sweep_suspects(n integer)
 returns boolean
@@ -8413,8 +8434,7 @@ begin
 
   expired := _expire_oldest_jobs(n);
   unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
-    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
   stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);

@@ -1,6 +1,6 @@
 -- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
 --
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_links.
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_side_rows.
 -- Raises: nothing.
 -- Notes:  A dead job that blocks its group is never purged. The longest duration means forever,
 --         because intervals are finite before PostgreSQL 17.
@@ -39,14 +39,13 @@ begin
     where u.before < allowed.bytes
   ), removed as (
     delete from dead_job d where d.id = any (array(select t.id from taken t))
-    returning d.id, d.linked
+    returning d.id
   )
-  select count(*), (select sum(t.size)::bigint from taken t),
-    array_agg(r.id) filter (where r.linked)
+  select count(*), (select sum(t.size)::bigint from taken t), array_agg(r.id)
   into purged, bytes, ids
   from removed r;
   perform _spend_budget('dead', purged, bytes);
-  perform _delete_links(ids);
+  perform _delete_side_rows(ids) where ids is not null;
   return purged;
 end
 $$;

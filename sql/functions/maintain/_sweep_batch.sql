@@ -38,7 +38,7 @@ begin
       return true;
     end if;
     perform _spend_budget('shared', batch);
-    if _sweep_errors(batch) or _sweep_run_limits(batch) or _sweep_external_ids(batch) then
+    if _sweep_side_rows(batch) then
       return true;
     end if;
     perform set_config(errors_swept, this_minute, false);

@@ -79,8 +79,7 @@ begin
 
   expired := _expire_oldest_jobs(n);
   unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(),
-    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
   stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);

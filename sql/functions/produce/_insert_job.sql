@@ -114,6 +114,14 @@ begin
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _unstarted_token(replaced.token);
+    end if;
+  end if;
   insert into job (
     id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
     keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,

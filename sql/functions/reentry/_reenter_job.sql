@@ -8,7 +8,7 @@
 --
 --                      redrive        restore        import            replace
 --         attempts     restart        restart        kept              restart
---         started      kept           no             kept              kept
+--         started      kept           no             kept              at its position
 --         due          now            kept           kept              by the new call
 --         group order  kept           last           kept              by the new call
 --         expiry       restarts       restarts       kept              by the new call

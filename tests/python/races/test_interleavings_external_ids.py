@@ -52,3 +52,12 @@ def test_one_producer_takes_over_the_id_of_a_deleted_job(stage):
         assert run_step(second, PUT) == "55P03"
     assert call.end() == 2
     assert stage.select(PUT) == 2
+
+
+def test_an_id_follows_a_job_that_dies_before_its_producer_commits(stage):
+    stage.select(*WITH_DLQ, "job_id from enqueue('q', dedup_key => 'k')", CLAIM)
+    producer = stage.session()
+    with producer.transaction():
+        assert run_step(producer, PUT.replace("options", "dedup_key => 'k', options")) == 1
+        stage.select("dead_letter(1, 1)")
+    assert stage.select("job_id from get_job_by_external_id('q', 'e')") == 2

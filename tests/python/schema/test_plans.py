@@ -470,6 +470,7 @@ def test_the_calls_exercise_every_index(admin):
         "mark by mark_pkey",
         "mark by Tid Scan",
         "lane by lane_id",
+        "lane by Tid Scan",
         "dead_job by dead_job_dead_at",
         "dead_job by dead_job_blocks",
         "dead_job by dead_job_pkey",

@@ -1,0 +1,17 @@
+-- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
+-- stored, and returns whether more may be due.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (
+    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+end
+$$;
