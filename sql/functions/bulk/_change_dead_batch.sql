@@ -48,7 +48,7 @@ begin
   dropped := _dead_tree_ids(orphans => true, ids => array(
     select x.id
     from (select d.id, d.queue_id from dead_job d where d.id = any (members) offset 0) x
-    where not exists (select from queue q where q.id = x.queue_id and q.current)));
+    where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)));
   members := array(select unnest(members) except select unnest(dropped) order by 1);
   if not dry_run then
     members := array(select r.job_id from redrive(members) r);

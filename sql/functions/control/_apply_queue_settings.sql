@@ -58,7 +58,8 @@ begin
       with recursive chain (id) as (
         select s.dead_letter_queue_id
         union
-        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
+        select (select q.dead_letter_queue_id from queue q where q.id = w.id and q.current)
+        from chain w
       )
       select from chain w where w.id = s.id)
     then

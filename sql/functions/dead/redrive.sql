@@ -41,7 +41,7 @@ begin
   end if;
   select x.id into orphan_id
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
-  where not exists (select from queue q where q.id = x.queue_id and q.current)
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
   order by x.id
   limit 1;
   if found then

@@ -2,8 +2,8 @@
 --
 -- Locks:  as _register_producer, for each dead-letter queue; as _move_to_dead. The caller has
 --         locked the job rows.
--- Raises: nothing. A job too large for a dead letter goes to dead_job. Every claim dead-letters
---         expired jobs of all queues, so an error would affect them all.
+-- Raises: nothing. A job too large for a dead letter goes to dead_job. A sweep dead-letters
+--         expired jobs of all queues together, so an error would affect them all.
 -- Notes:  errors is as in _move_to_dead. The queue's current dead-letter queue applies, not the one
 --         at enqueue. drop_queue rejects a dead-letter queue that is in use; if it is missing
 --         nevertheless, the job goes to dead_job.

@@ -46,6 +46,7 @@ begin
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
     ) as dlq_id, j.group_key is not null and exists (
       select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+      offset 0
     ) as blocks
   ), letters as (
     insert into job (

@@ -23,8 +23,12 @@ begin
     coalesce((c.counts -> o.name)::bigint, 0), c.exact is not false
   from (
     select q.dead_letter_queue_id as id, array_agg(q.name) as names
-    from queue q
-    where q.current and q.dead_letter_queue_id is not null and q.id = coalesce(target.id, q.id)
+    from (
+      select * from queue v
+      where v.id between coalesce(target.id, 0) and coalesce(target.id, 9223372036854775807)
+      offset 0
+    ) q
+    where q.current and q.dead_letter_queue_id is not null
     group by 1
   ) d
   cross join lateral (

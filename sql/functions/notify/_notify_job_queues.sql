@@ -19,7 +19,7 @@ begin
   for queue_id in
     select distinct q.id
     from job j
-    join queue q on q.version = j.settings
+    cross join lateral (select * from queue v where v.version = j.settings offset 0) q
     where j.id = any (ids)
       and (j.run_at < _now() + interval '1 minute'
         or j.awaited

@@ -55,7 +55,12 @@ begin
       perform _reject_remote_topic(topic);
     end if;
     targets := array(
-      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
+      select q
+      from (select distinct unnest(queue_ids)) r (queue_id)
+      cross join lateral (
+        select v from queue v where v.id = r.queue_id and v.current offset 0
+      ) c (q)
+      order by r.queue_id);
     if options <> '{}' then
       perform _apply_job_options(null, options) where cardinality(targets) = 0;
       targets := array(select _apply_job_options(t, options) from unnest(targets) t);

@@ -15,7 +15,7 @@ begin
   return query
   select q.name, r.pattern
   from _routes(topic) r
-  join queue q on q.id = r.queue_id and q.current
+  cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
   order by q.name, r.pattern;
 end
 $$;
