@@ -4507,7 +4507,7 @@ begin
   for queue_id in
     select distinct q.id
     from job j
-    join queue q on q.version = j.settings
+    cross join lateral (select * from queue v where v.version = j.settings offset 0) q
     where j.id = any (ids)
       and (j.run_at < _now() + interval '1 minute'
         or j.awaited
@@ -8324,8 +8324,8 @@ comment on function _clean_up_jobs is 'Private: updates the links, dedup keys an
 --
 -- Locks:  as _register_producer, for each dead-letter queue; as _move_to_dead. The caller has
 --         locked the job rows.
--- Raises: nothing. A job too large for a dead letter goes to dead_job. Every claim dead-letters
---         expired jobs of all queues, so an error would affect them all.
+-- Raises: nothing. A job too large for a dead letter goes to dead_job. A sweep dead-letters
+--         expired jobs of all queues together, so an error would affect them all.
 -- Notes:  errors is as in _move_to_dead. The queue's current dead-letter queue applies, not the one
 --         at enqueue. drop_queue rejects a dead-letter queue that is in use; if it is missing
 --         nevertheless, the job goes to dead_job.
@@ -8611,6 +8611,7 @@ begin
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
     ) as dlq_id, j.group_key is not null and exists (
       select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+      offset 0
     ) as blocks
   ), letters as (
     insert into job (
@@ -12992,7 +12993,12 @@ begin
       perform _reject_remote_topic(topic);
     end if;
     targets := array(
-      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
+      select q
+      from (select distinct unnest(queue_ids)) r (queue_id)
+      cross join lateral (
+        select v from queue v where v.id = r.queue_id and v.current offset 0
+      ) c (q)
+      order by r.queue_id);
     if options <> '{}' then
       perform _apply_job_options(null, options) where cardinality(targets) = 0;
       targets := array(select _apply_job_options(t, options) from unnest(targets) t);
@@ -13145,7 +13151,7 @@ begin
   return query
   select q.name, r.pattern
   from _routes(topic) r
-  join queue q on q.id = r.queue_id and q.current
+  cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
   order by q.name, r.pattern;
 end
 $$;
@@ -13464,7 +13470,7 @@ begin
   end if;
   select x.id into orphan_id
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
-  where not exists (select from queue q where q.id = x.queue_id and q.current)
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
   order by x.id
   limit 1;
   if found then
@@ -13722,7 +13728,8 @@ begin
       with recursive chain (id) as (
         select s.dead_letter_queue_id
         union
-        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
+        select (select q.dead_letter_queue_id from queue q where q.id = w.id and q.current)
+        from chain w
       )
       select from chain w where w.id = s.id)
     then
@@ -15574,8 +15581,12 @@ begin
     coalesce((c.counts -> o.name)::bigint, 0), c.exact is not false
   from (
     select q.dead_letter_queue_id as id, array_agg(q.name) as names
-    from queue q
-    where q.current and q.dead_letter_queue_id is not null and q.id = coalesce(target.id, q.id)
+    from (
+      select * from queue v
+      where v.id between coalesce(target.id, 0) and coalesce(target.id, 9223372036854775807)
+      offset 0
+    ) q
+    where q.current and q.dead_letter_queue_id is not null
     group by 1
   ) d
   cross join lateral (
@@ -17031,7 +17042,7 @@ begin
   dropped := _dead_tree_ids(orphans => true, ids => array(
     select x.id
     from (select d.id, d.queue_id from dead_job d where d.id = any (members) offset 0) x
-    where not exists (select from queue q where q.id = x.queue_id and q.current)));
+    where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)));
   members := array(select unnest(members) except select unnest(dropped) order by 1);
   if not dry_run then
     members := array(select r.job_id from redrive(members) r);

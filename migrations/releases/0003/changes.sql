@@ -238,7 +238,8 @@ begin
       with recursive chain (id) as (
         select s.dead_letter_queue_id
         union
-        select q.dead_letter_queue_id from chain w join queue q on q.id = w.id and q.current
+        select (select q.dead_letter_queue_id from queue q where q.id = w.id and q.current)
+        from chain w
       )
       select from chain w where w.id = s.id)
     then
@@ -486,6 +487,58 @@ as $$
   select i.name, i.kind, c.capability
   from _interface() i
   cross join lateral unnest(i.capabilities) c (capability)
+$$;
+
+create or replace function _change_dead_batch(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  selected bigint[] := ids;
+  members bigint[];
+  dropped bigint[];
+begin
+  if not dry_run then
+    members := case action when 'redrive' then _dead_tree_ids(ids, orphans => true) else ids end;
+    members := array(select d.id from dead_job d where d.id = any (members) order by 1 for update);
+    selected := _still_matching(filter, array(select unnest(ids) intersect select unnest(members)));
+  end if;
+  if action = 'discard' then
+    if not dry_run then
+      perform discard_dead(selected);
+    end if;
+    return query select unnest(selected), 'discarded';
+    return;
+  end if;
+
+  if not dry_run then
+    perform _lock_jobs(
+      array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
+  end if;
+  members := _dead_tree_ids(selected, orphans => false);
+  return query
+  select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
+  dropped := _dead_tree_ids(orphans => true, ids => array(
+    select x.id
+    from (select d.id, d.queue_id from dead_job d where d.id = any (members) offset 0) x
+    where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)));
+  members := array(select unnest(members) except select unnest(dropped) order by 1);
+  if not dry_run then
+    members := array(select r.job_id from redrive(members) r);
+  end if;
+  return query select unnest(members), 'redriven' union all select unnest(dropped), 'queue dropped';
+end
 $$;
 
 create or replace function _check_batch_keys(
@@ -3335,6 +3388,7 @@ begin
         and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
     ) as dlq_id, j.group_key is not null and exists (
       select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+      offset 0
     ) as blocks
   ), letters as (
     insert into job (
@@ -3607,6 +3661,33 @@ begin
             '-infinity')
         union all
         select from passed_over p where p.queue_id = q.id));
+end
+$$;
+
+create or replace function _notify_job_queues(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_id bigint;
+begin
+  for queue_id in
+    select distinct q.id
+    from job j
+    cross join lateral (select * from queue v where v.version = j.settings offset 0) q
+    where j.id = any (ids)
+      and (j.run_at < _now() + interval '1 minute'
+        or j.awaited
+          and (select c.max_running is not null from queue c where c.id = q.id and c.current))
+  loop
+    perform _notify_if_idle(queue_id);
+  end loop;
 end
 $$;
 
@@ -6631,6 +6712,44 @@ begin
 end
 $$;
 
+create or replace function count_dead_letters(queue text default null, bound integer default 1000)
+returns table (origin text, dead_letter_queue text, count bigint, exact boolean)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := case when queue is not null then _find_queue(queue) end;
+begin
+  perform _check_bound(bound);
+  return query
+  select o.name, (select q.name from queue q where q.id = d.id and q.current),
+    coalesce((c.counts -> o.name)::bigint, 0), c.exact is not false
+  from (
+    select q.dead_letter_queue_id as id, array_agg(q.name) as names
+    from (
+      select * from queue v
+      where v.id between coalesce(target.id, 0) and coalesce(target.id, 9223372036854775807)
+      offset 0
+    ) q
+    where q.current and q.dead_letter_queue_id is not null
+    group by 1
+  ) d
+  cross join lateral (
+    select jsonb_object_agg(x.origin, x.count) filter (where x.origin is not null) as counts,
+      bool_and(x.exact) as exact
+    from (select l.origin, l.exact, count(*) from _scan_dead_letters(d.id, bound) l group by 1, 2) x
+  ) c
+  cross join unnest(d.names) o (name)
+  order by 1;
+end
+$$;
+
 create or replace function create_queue(
   queue text,
   max_attempts integer default null,
@@ -7740,7 +7859,12 @@ begin
       perform _reject_remote_topic(topic);
     end if;
     targets := array(
-      select q from queue q where q.current and q.id = any (queue_ids) order by q.id);
+      select q
+      from (select distinct unnest(queue_ids)) r (queue_id)
+      cross join lateral (
+        select v from queue v where v.id = r.queue_id and v.current offset 0
+      ) c (q)
+      order by r.queue_id);
     if options <> '{}' then
       perform _apply_job_options(null, options) where cardinality(targets) = 0;
       targets := array(select _apply_job_options(t, options) from unnest(targets) t);
@@ -7843,7 +7967,7 @@ begin
   end if;
   select x.id into orphan_id
   from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
-  where not exists (select from queue q where q.id = x.queue_id and q.current)
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
   order by x.id
   limit 1;
   if found then
@@ -8494,6 +8618,24 @@ begin
     ('fired', fired.enqueued);
   return query
   select 'unfinished', n::bigint where n > 0 and (_budget_is_spent() or fired.unfinished);
+end
+$$;
+
+create or replace function test_routing(topic text)
+returns table (queue text, pattern text)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+begin
+  perform _check_topic(topic);
+  return query
+  select q.name, r.pattern
+  from _routes(topic) r
+  cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
+  order by q.name, r.pattern;
 end
 $$;
 

@@ -1,0 +1,311 @@
+"""No public function does more work when the rest of the installation is ten times as large.
+
+Two databases have the same few jobs that the calls concern. They differ in the number of other
+queues, and in the groups, dead jobs and errors of the queue "q". Each call is rolled back.
+"""
+
+from contextlib import ExitStack
+from dataclasses import dataclass
+
+import psycopg
+import pytest
+from psycopg import sql
+
+from support.cost import buffers
+from support.injection import inject, redefine
+from support.sql import scalar
+
+# The smaller size is the least number of queues that one sweep visits.
+SIZES = (100, 1000)
+# Indexes are deeper in the larger database, so a bounded call may cost somewhat more.
+FACTOR, MARGIN = 2, 60
+
+ONES = "array_fill('1'::jsonb, array[{}])"
+FAIL = "select dead_letter_many(array_agg(job_id), array_agg(token), array_agg('error'::text))"
+OTHERS = "(select 'o' || g from generate_series(1, {size}) g) o (name)"
+
+# The jobs that the calls name, each with the query that creates it and returns its id.
+JOBS = {
+    "done": "select c.job_id from enqueue('q'), claim('q', 'w') c, ack(c.job_id, c.token)",
+    "dead": """select c.job_id from enqueue('q', group_key => 'blocked'), claim('q', 'w') c,
+        dead_letter(c.job_id, c.token, 'error')""",
+    "cancelled": "select e.job_id from enqueue('q') e, cancel(e.job_id)",
+    "letter": """select c.job_id from enqueue('routed'), claim('routed', 'w') c,
+        dead_letter(c.job_id, c.token)""",
+    "running": "select c.job_id from enqueue('q', group_key => 'g'), claim('q', 'w', 1, '1 day') c",
+    "waiting": "select job_id from enqueue('q', group_key => 'g')",
+    "scheduled": """select job_id from enqueue('q', delay => '1 day', dedup_key => 'k',
+        options => '{"external_id": "x"}')""",
+    "suspended": "select e.job_id from enqueue('q') e, suspend(e.job_id)",
+    "parent": 'select min(job_id) from enqueue_tree(\'{"queue": "q", "children": [{}]}\')',
+}
+
+# What grows.
+BACKGROUND = [
+    f"select create_queue(name, keep_done => '1 day'), subscribe(name, name) from {OTHERS}",
+    f"select schedule(name, name, every => '1 day') from {OTHERS}",
+    f"select report_worker(name, array[name]) from {OTHERS}",
+    f"select enqueue_many(name, {ONES.format(3)}) from {OTHERS}",
+    f"select ack(c.job_id, c.token) from {OTHERS}, claim(name, 'w') c",
+    f"{FAIL} from {OTHERS}, claim(name, 'w', 2) c",
+    f"""select enqueue(name, group_key => 'g', dedup_key => 'k', expires_in => '1 s',
+        options => '{{{{"external_id": "x", "max_run_time": "1 h"}}}}') from {OTHERS}""",
+    f"select enqueue(name, expires_in => '1 s') from {OTHERS}",
+    f"select enqueue_tree(jsonb_build_object('queue', name, 'children', '[{{{{}}}}]'::jsonb))"
+    f" from {OTHERS}",
+    f"select enqueue_many('q', {ONES.format('2 * {size}')}, array_fill(1, array[2 * {{size}}]))",
+    f"{FAIL} from claim('q', 'w', 2 * {{size}})",
+    f"""select enqueue_many('q', {ONES.format("2 * {size}")},
+        group_keys => array(select generate_series(1, 2 * {{size}})::text))""",
+]
+
+
+@dataclass(frozen=True)
+class Grows:
+    """A call that reads more as the installation grows. Its locks are still bounded.
+
+    If `table` is given, only the rows that it reads from that table may grow.
+    """
+
+    call: str
+    reason: str
+    table: str | None = None
+
+
+def per_queue(call):
+    return Grows(call, "its result covers every queue")
+
+
+def by_name(call):
+    return Grows(call, "it also finds dropped queues, whose names have no index", "queue")
+
+
+def by_dead_letter_queue(call):
+    return Grows(call, "it finds the queues that have this one as their dead-letter queue", "queue")
+
+
+def by_worker(call):
+    return Grows(call, "it matches the queue with the patterns of every worker", "worker_report")
+
+
+LEASE = "{running}, 1"
+LEASES = "array[{running}]::bigint[], '{{1}}'"
+CALLS = {
+    "enqueue": [
+        "enqueue('plain')",
+        "enqueue('q', group_key => 'g', dedup_key => 'k', dedup_mode => 'replace')",
+        "enqueue('q', depends_on => array[{scheduled}], options => '{{\"external_id\": \"y\"}}')",
+    ],
+    "enqueue_many": "enqueue_many('q', '{{1,2}}', group_keys => '{{g,h}}')",
+    "enqueue_tree": 'enqueue_tree(\'{{"queue": "q", "children": [{{}}]}}\')',
+    "enqueue_outbox": "enqueue_outbox('plain', 'q')",
+    "deliver_outbox": "deliver_outbox('q', array(select payload from job where id = {outgoing}))",
+    "publish": "publish('t')",
+    "test_routing": "test_routing('t')",
+    "subscribe": "subscribe('u', 'q')",
+    "unsubscribe": "unsubscribe('t', 'q')",
+    "set_remote_subscriptions": "set_remote_subscriptions(1, '{{u}}')",
+    "schedule": "schedule('new', 'q', every => '1 h')",
+    "declare_schedules": """declare_schedules('app',
+        array['{{"name": "new", "queue": "q", "every": "1 h"}}'::jsonb])""",
+    "unschedule": "unschedule('s')",
+    "pause_schedule": "pause_schedule('s')",
+    "resume_schedule": "resume_schedule('s')",
+    "next_runs": "next_runs('0 * * * *')",
+    "claim": ["claim('plain', 'w')", "claim('q', 'w', 5)", "claim('idle', 'w')"],
+    "claim_group": "claim_group('q', 'w')",
+    "pop": "pop('q')",
+    "settle_and_claim": [
+        f"settle_and_claim('{{{{q,plain}}}}', 'w', 5, {LEASES}, '{{{{ack}}}}')",
+        "settle_and_claim('{{q}}', 'w', 5, max_bytes => 1000)",
+    ],
+    "poll_queues": "poll_queues('{{q,idle}}')",
+    "next_run_at": ["next_run_at('q')", "next_run_at('idle')"],
+    "claim_delay_ms": ["claim_delay_ms('q')", "claim_delay_ms('idle')"],
+    "wait_begin": "wait_begin('idle')",
+    "wait_end": "wait_end('idle')",
+    "report_worker": "report_worker('w', '{{q}}', counts => '{{\"q\": {{\"completed\": 1}}}}')",
+    **{
+        name: f"{name}({LEASE})"
+        for name in [
+            "ack",
+            "ack_and_keep",
+            "retry",
+            "dead_letter",
+            "release",
+            "heartbeat",
+            "require_lease",
+        ]
+    },
+    **{
+        name: f"{name}({LEASES})"
+        for name in ["ack_many", "retry_many", "dead_letter_many", "release_many", "heartbeat_many"]
+    },
+    "sweep": "sweep(10)",
+    "sweep_queue": [
+        "sweep_queue('idle', 10)",
+        # No job has expired yet. Otherwise the call searches all of "q" for its own.
+        "set_config('test.seconds', '1 s', true) s, sweep_queue('q', 10 + 0 * length(s))",
+    ],
+    "reserve_sweep": "reserve_sweep()",
+    "raise_epoch": "raise_epoch()",
+    "create_queue": "create_queue('new', dead_letter_queue => 'letters')",
+    "alter_queue": [
+        "alter_queue('q', max_attempts => 2)",
+        "alter_queue('plain', dead_letter_queue => 'letters')",
+        "alter_queue('plain', group_limit => 2)",
+    ],
+    "pause_queue": "pause_queue('q')",
+    "resume_queue": "resume_queue('q')",
+    "purge_queue": "purge_queue('plain')",
+    "drop_queue": by_dead_letter_queue("drop_queue('plain', true)"),
+    "export_jobs": Grows(
+        "export_jobs('{{plain}}')", "it scans each table once, for any set of queues"
+    ),
+    "import_jobs": Grows(
+        "import_jobs({export})", "it maps the names of all queues to ids", "queue"
+    ),
+    "cancel": "cancel({waiting})",
+    "cancel_tree": "cancel_tree({parent})",
+    "restore_job": "restore_job({cancelled})",
+    "dead_letter_job": "dead_letter_job({parent})",
+    "discard_done": "discard_done({done})",
+    "release_dedup_key": "release_dedup_key('q', 'k')",
+    "promote": "promote({scheduled})",
+    "suspend": "suspend({waiting})",
+    "resume": "resume({suspended})",
+    "pause_children": "pause_children({parent})",
+    "resume_children": "resume_children({parent})",
+    "reprioritize": "reprioritize({waiting}, 5)",
+    "redrive": ["redrive(array[{dead}])", by_name("redrive(queue => 'q', n => 5)")],
+    "redrive_queue": "redrive_queue('letters')",
+    "discard_dead": ["discard_dead(array[{dead}])", by_name("discard_dead(queue => 'q', n => 5)")],
+    "unblock_group": "unblock_group('q', 'blocked')",
+    "blocked_groups": per_queue("blocked_groups()"),
+    "change_jobs": [
+        by_name("change_jobs('cancel', '{{\"queue\": \"plain\"}}')"),
+        Grows(
+            "change_jobs('redrive', '{{\"queue\": \"q\"}}', n => 5)",
+            "no index orders a queue's jobs by id, so a page can cost as much as reading the queue",
+        ),
+    ],
+    "count_dead_by_error": [
+        by_dead_letter_queue("count_dead_by_error('q', 10)"),
+        per_queue("count_dead_by_error()"),
+    ],
+    "count_dead_letters": "count_dead_letters('routed')",
+    "count_jobs": [by_name("count_jobs('plain')"), per_queue("count_jobs()")],
+    "count_matching": by_name('count_matching(\'{{"queue": "plain"}}\')'),
+    "find_jobs": by_name('find_jobs(\'{{"queue": "plain"}}\')'),
+    "list_jobs": [
+        by_name("list_jobs('plain')"),
+        by_name("list_jobs(n => 5)"),
+        by_name("list_jobs(state => 'dead', n => 5)"),
+    ],
+    "queue_stats": ["queue_stats('plain')", "queue_stats('q', 10)"],
+    "queue_series": ["queue_series('q')", per_queue("queue_series()")],
+    "list_workers": by_worker("list_workers('q')"),
+    "doctor": per_queue("doctor()"),
+    "get_job": "get_job({done})",
+    "get_result": "get_result({done})",
+    "job_moved_to": "job_moved_to({done})",
+    "get_progress": "get_progress({running})",
+    "get_job_errors": "get_job_errors({dead})",
+    "get_external_ids": "get_external_ids({scheduled})",
+    "get_job_by_external_id": "get_job_by_external_id('q', 'x')",
+    "explain_job": [by_worker("explain_job({waiting})"), by_worker("explain_job({parent})")],
+    "job_links": "job_links({parent})",
+    "child_results": "child_results({parent})",
+    "child_counts": "child_counts(array[{parent}])",
+    "grant_access": "grant_access({role}, 'worker')",
+    "revoke_access": "revoke_access({role}, 'worker')",
+    "set_shard": "set_shard(0)",
+    "set_storage": "set_storage('logged')",
+    **{
+        name: f"{name}()"
+        for name in ["schema_version", "min_client_version", "shard_number", "_now"]
+    },
+}
+
+ROWS = """select coalesce(i.indrelid, c.oid)::regclass::text,
+        sum(pg_stat_get_xact_tuples_returned(c.oid))::bigint
+    from pg_class c left join pg_index i on i.indexrelid = c.oid
+    where c.relnamespace = 'pgq_sql'::regnamespace
+    group by 1"""
+LOCKS = "select count(*) from pg_locks where pid = pg_backend_pid()"
+
+
+def build(conn, size, role):
+    """Fill a database, and return the values that the calls refer to."""
+    now = "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
+    inject(conn, redefine("_now", now))
+    conn.execute("""
+        set search_path = pgq_sql; set test.seconds = '1 s';
+        select create_queue('q', keep_done => '1 day', dead_group => 'block');
+        select create_queue(name) from unnest('{plain,idle,letters}'::text[]) name;
+        select create_queue('routed', dead_letter_queue => 'letters'), enqueue('plain');
+        select subscribe('t', 'q'), schedule('s', 'q', every => '1 day')""")
+    values = {name: conn.execute(query).fetchone()[0] for name, query in JOBS.items()}
+    values["export"] = scalar(conn, "select quote_literal(array(select export_jobs('{plain}')))")
+    values["outgoing"] = scalar(conn, "select enqueue_outbox('plain', 'q')")
+    values["role"] = sql.quote(role)
+    for statement in BACKGROUND:
+        conn.execute(statement.format(size=size))
+    conn.execute("vacuum")
+    # The maintenance of each queue is due, and two jobs of each other queue have expired.
+    conn.execute("set test.seconds = '10 s'")
+    return values
+
+
+@pytest.fixture(scope="module")
+def databases(server, template):
+    """A connection to the database of each size, with the values for its calls."""
+    role, _ = server.create_role()
+    with ExitStack() as stack:
+        stack.callback(server.drop_role, role)
+        built = []
+        for size in SIZES:
+            dsn = server.dsn(stack.enter_context(server.database(template)), server.owner)
+            conn = stack.enter_context(psycopg.connect(dsn, autocommit=True))
+            built.append((conn, build(conn, size, role)))
+        yield built
+
+
+def cost(conn, query):
+    """Return the work of a query's second run. The first also reads the catalogs."""
+    with conn.transaction(force_rollback=True):
+        conn.execute(query)
+    conn.execute("select setval('sweep_cursor', 0)")
+    with conn.transaction(force_rollback=True):
+        before = dict(conn.execute(ROWS).fetchall())
+        work = {"buffers": buffers(conn, query), "locks": scalar(conn, LOCKS)}
+        return work | {f"rows of {table}": n - before[table] for table, n in conn.execute(ROWS)}
+
+
+def bounded_units(item, units):
+    if not isinstance(item, Grows):
+        return set(units)
+    return set(units) - {"buffers", f"rows of {item.table}"} if item.table else {"locks"}
+
+
+def test_every_public_function_has_a_row(databases):
+    conn, _ = databases[0]
+    public = scalar(conn, "select array_agg(name) from _interface() where kind = 'function'")
+    assert set(CALLS) == set(public)
+
+
+@pytest.mark.parametrize("function", CALLS)
+def test_work_does_not_grow(databases, function):
+    row = CALLS[function]
+    grown = []
+    for item in row if isinstance(row, list) else [row]:
+        call = item.call if isinstance(item, Grows) else item
+        small, large = (
+            cost(conn, f"select * from {call.format(**values)}") for conn, values in databases
+        )
+        grown += [
+            f"{call}: {small[unit]} and then {large[unit]} {unit}"
+            for unit in sorted(bounded_units(item, small))
+            if large[unit] > FACTOR * small[unit] + MARGIN
+        ]
+    assert not grown, "\n".join(grown)
