@@ -41,17 +41,17 @@ def test_race(stage, race):
 
 def test_one_producer_takes_over_the_id_of_a_deleted_job(stage):
     """If the second producer did not wait, the first would delete its row and add another job."""
-    stage.select(*ENDED)
+    stage.select(*WITH_DLQ, PUT, CLAIM, "dead_letter(1, 1)", "job_id from pop('letters')")
     first, second = stage.session(), stage.session()
     with second.transaction():
-        # This lock stops the first producer just before it deletes the old row.
-        second.execute("lock table job_external_id in share mode")
+        # The row of the dead letter stops the first producer while it deletes the old rows.
+        second.execute("select from job_external_id where number = 2 for update")
         call = Call(first, f"select {PUT}")
         wait_for_lock(stage.conn, first.info.backend_pid)
         second.execute("set local lock_timeout = '1ms'")
         assert run_step(second, PUT) == "55P03"
-    assert call.end() == 2
-    assert stage.select(PUT) == 2
+    assert call.end() == 3
+    assert stage.select(PUT) == 3
 
 
 def test_an_id_follows_a_job_that_dies_before_its_producer_commits(stage):
