@@ -21699,7 +21699,7 @@ begin
   where cardinality(locked) > (
     select count(*) from job j
     where j.id = any (locked)
-      and j.run_at < 'infinity'
+      and j.run_at <> 'infinity'
       and _needs_evaluation(j.linked, j.children));
   return free;
 end
@@ -23075,12 +23075,10 @@ begin
     order by c.priority desc, c.run_at, c.id;
   end if;
 
-  get diagnostics taken = row_count;
-  if taken < n then
-    if current_setting(_setting_name('held'), true) <> '' then
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
-    end if;
+  if current_setting(_setting_name('held'), true) <> '' then
+    get diagnostics taken = row_count;
+    return query
+    select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
   end if;
 end
 $$;
@@ -23215,8 +23213,8 @@ begin
       select *
       from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
     end if;
-    get diagnostics taken = row_count;
     if current_setting(_setting_name('held'), true) <> '' then
+      get diagnostics taken = row_count;
       return query
       select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
     end if;
@@ -23487,6 +23485,15 @@ begin
   then
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
+    return;
+  elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
+    and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
+  then
+    perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+    n := _plain_jobs_within_bytes((_find_queue(queues[1])).id, n);
+    return query
+    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
+    perform set_config(_setting_name('max_bytes'), '', true);
     return;
   end if;
 

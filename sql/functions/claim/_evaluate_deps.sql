@@ -39,7 +39,7 @@ begin
   where cardinality(locked) > (
     select count(*) from job j
     where j.id = any (locked)
-      and j.run_at < 'infinity'
+      and j.run_at <> 'infinity'
       and _needs_evaluation(j.linked, j.children));
   return free;
 end

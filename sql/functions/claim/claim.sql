@@ -137,12 +137,10 @@ begin
     order by c.priority desc, c.run_at, c.id;
   end if;
 
-  get diagnostics taken = row_count;
-  if taken < n then
-    if current_setting(_setting_name('held'), true) <> '' then
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
-    end if;
+  if current_setting(_setting_name('held'), true) <> '' then
+    get diagnostics taken = row_count;
+    return query
+    select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
   end if;
 end
 $$;

@@ -45,8 +45,8 @@ begin
       select *
       from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
     end if;
-    get diagnostics taken = row_count;
     if current_setting(_setting_name('held'), true) <> '' then
+      get diagnostics taken = row_count;
       return query
       select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
     end if;

@@ -88,6 +88,15 @@ begin
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
     return;
+  elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
+    and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
+  then
+    perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+    n := _plain_jobs_within_bytes((_find_queue(queues[1])).id, n);
+    return query
+    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
+    perform set_config(_setting_name('max_bytes'), '', true);
+    return;
   end if;
 
   perform _check_queue_list(queues, limits, by_group), _check_options(options);
