@@ -21,8 +21,8 @@ from bench.compare import TREE, schema_script
 from bench.harness.server import Server
 from pgq_sql._db._launcher import Cluster, as_account, find_bindir
 
-CALLS = 15
-WARM_UP = 8
+CALLS = 11
+WARM_UP = 7
 """The first calls of each kind are not counted, because PostgreSQL plans them again."""
 EXTERNAL_ID = "jsonb_build_object('external_id', $1::text)"
 
@@ -40,7 +40,9 @@ PHASES = (
     {"claim": "claim('plain', 'w')", "ack": "ack($1, 1)"},
     {"claim, group": "claim('group', 'w')", "ack, group": f"ack($1 + {CALLS}, 1)"},
 )
-QUEUES = b"""
+# With the real clock, a slow call can cross into the next time bucket and take the longer path.
+SETUP = b"""
+create or replace function pgq_sql._now() returns timestamptz return statement_timestamp();
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
 from unnest('{plain,group,other}'::text[]) name;"""
 
@@ -97,7 +99,7 @@ def main() -> None:
             server = Server(cluster.uri, cluster.bindir)
             version = server.about()["server_version"]
             databases = [
-                server.create((schema_script(each) + QUEUES).decode()) for each in (revision, TREE)
+                server.create((schema_script(each) + SETUP).decode()) for each in (revision, TREE)
             ]
         before, after = (count(cluster, database.name) for database in databases)
     print(f"PostgreSQL {version}, thousands of instructions per call\n")

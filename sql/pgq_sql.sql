@@ -3025,50 +3025,6 @@ $$;
 
 comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
 
--- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
---
--- Locks:  none.
--- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
--- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
---         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
---         deduplicates against live jobs, short and stately against jobs not yet claimed.
---         Jobs without a dedup_key share the empty key, which callers cannot pass.
-create or replace function _apply_policy(
-  target queue,
-  dedup_mode text,
-  dedup_for interval,
-  inout dedup_key text,
-  inout group_key text
-)
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if group_key is not null then
-    raise exception 'group_key is not allowed with queue policy "%"', target.policy
-      using errcode = '22023',
-        detail = format('queue "%s"', target.name),
-        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
-  end if;
-  dedup_key := coalesce(dedup_key, '');
-  if _policy_serializes(target.policy) then
-    group_key := dedup_key;
-  end if;
-  if target.policy = 'singleton' then
-    if num_nonnulls(dedup_mode, dedup_for) > 0 then
-      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
-        using errcode = '22023',
-          detail = format('queue "%s"', target.name),
-          hint = 'Omit them, or use the policy stately.';
-    end if;
-    dedup_key := null;
-  end if;
-end
-$$;
-
-comment on function _apply_policy is 'Private: derives the dedup key and group key of a job from its queue''s policy.';
-
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
 -- Locks:  none.
@@ -3508,9 +3464,13 @@ begin
   if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
     return;
   end if;
-  perform _check_duration('retry_delay', retry_delay),
-    _check_duration('retry_max_delay', retry_max_delay),
-    _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  if retry_delay is not null then
+    perform _check_duration('retry_delay', retry_delay);
+  end if;
+  if num_nonnulls(retry_max_delay, retry_backoff) > 0 then
+    perform _check_duration('retry_max_delay', retry_max_delay),
+      _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  end if;
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',
@@ -3531,20 +3491,18 @@ $$;
 comment on function _check_run_options is 'Private: validates the lease, expiry and retry options of a job or queue. Null is accepted.';
 
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
--- with fixed run intervals and with the keys that the queue's policy gives it.
+-- with _fixed_interval applied to its run options.
 --
 -- Locks:  none.
 -- Raises: 22023.
 -- Notes:  _check_job and _apply_job_options validate the other fields. A check is called only if it
 --         can fail, because each call costs more than its condition.
-create or replace function _checked_request(target queue, r job_request)
+create or replace function _checked_request(r job_request)
 returns job_request
 language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  keys record;
 begin
   if r.max_attempts < 1 or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter) > 0
@@ -3567,11 +3525,6 @@ begin
   if num_nonnulls(r.depends_on, r.on_dead) > 0 then
     perform _check_links(r.depends_on, r.on_dead);
   end if;
-  if target.policy <> 'standard' then
-    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
-    r.dedup_key := keys.dedup_key;
-    r.group_key := keys.group_key;
-  end if;
   if r.options ?| '{dedup_aligned,dedup_offset}' then
     perform _check_alignment(r.options, r.dedup_mode, r.dedup_for);
   end if;
@@ -3579,7 +3532,7 @@ begin
 end
 $$;
 
-comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with fixed run intervals and with the keys that the queue''s policy gives it.';
+comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with _fixed_interval applied to its run options.';
 
 -- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
 --
@@ -7387,11 +7340,13 @@ as $$
 declare
   id bigint;
 begin
+  perform from job_external_id x
+  where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+  if found then
+    return null;
+  end if;
   insert into job_external_id as x (queue_id, job_id, number, sweep_at, created_at, external_id)
-  select queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id
-  where not exists (
-    select from job_external_id e
-    where e.external_id = external_id collate "C" and e.queue_id = queue_id)
+  values (queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id)
   on conflict do nothing
   returning x.job_id into id;
   return id;
@@ -8838,6 +8793,50 @@ $$;
 
 comment on function _apply_job_replacement is 'Private: makes the transaction''s deferred call for a job, if there is one.';
 
+-- _apply_policy: derives the dedup key and group key of a job from its queue's policy.
+--
+-- Locks:  none.
+-- Raises: 22023 if group_key is given, or dedup_mode or dedup_for under the policy singleton.
+-- Notes:  The policies are those of pg-boss. singleton, stately and exclusive use the key as a
+--         group, so one job per key runs at a time, even after a retry or redrive. exclusive also
+--         deduplicates against live jobs, short and stately against jobs not yet claimed.
+--         Jobs without a dedup_key share the empty key, which callers cannot pass.
+create or replace function _apply_policy(
+  target queue,
+  dedup_mode text,
+  dedup_for interval,
+  inout dedup_key text,
+  inout group_key text
+)
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if group_key is not null then
+    raise exception 'group_key is not allowed with queue policy "%"', target.policy
+      using errcode = '22023',
+        detail = format('queue "%s"', target.name),
+        hint = 'Use dedup_key, which selects the jobs that the policy applies to together.';
+  end if;
+  dedup_key := coalesce(dedup_key, '');
+  if _policy_serializes(target.policy) then
+    group_key := dedup_key;
+  end if;
+  if target.policy = 'singleton' then
+    if num_nonnulls(dedup_mode, dedup_for) > 0 then
+      raise exception 'dedup_mode and dedup_for are not allowed with queue policy "singleton"'
+        using errcode = '22023',
+          detail = format('queue "%s"', target.name),
+          hint = 'Omit them, or use the policy stately.';
+    end if;
+    dedup_key := null;
+  end if;
+end
+$$;
+
+comment on function _apply_policy is 'Private: derives the dedup key and group key of a job from its queue''s policy.';
+
 -- _apply_replacement: makes the transaction's deferred call for a key, if there is one.
 --
 -- Locks:  as _insert_job.
@@ -9087,6 +9086,10 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
+  expires_in constant interval := _fixed_interval(shared.expires_in);
+  retry_delay constant interval := _fixed_interval(shared.retry_delay);
+  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
   used integer[] := array[0];
   priority integer;
   lane bigint;
@@ -9108,14 +9111,6 @@ begin
   if cardinality(group_keys) > 100 then
     clocks := _spread_clock(clock, cardinality(group_keys));
   end if;
-  if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
-    shared.retry_max_delay) > 0
-  then
-    shared.visibility_timeout := _fixed_interval(shared.visibility_timeout);
-    shared.expires_in := _fixed_interval(shared.expires_in);
-    shared.retry_delay := _fixed_interval(shared.retry_delay);
-    shared.retry_max_delay := _fixed_interval(shared.retry_max_delay);
-  end if;
 
   with inserted as (
     insert into job (
@@ -9127,10 +9122,10 @@ begin
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(shared.expires_in, target.expires_in),
-      shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
-      shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
-      shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
+        + coalesce(expires_in, target.expires_in),
+      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
+      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
+      u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats), unnest(clocks)
@@ -9153,7 +9148,7 @@ $$;
 comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
 
 -- _insert_job: inserts, replaces or deduplicates one job. The caller has applied _check_job,
--- _apply_job_options and _checked_request. The field `options` is ignored.
+-- _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.
 --
 -- Locks:  as _register_producer, _resolve_key and _link_new_jobs.
 -- Raises: as _resolve_key and _link_new_jobs.
@@ -9317,7 +9312,7 @@ begin
 end
 $$;
 
-comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options and _checked_request. The field `options` is ignored.';
+comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
 
 -- _insert_job_with_options: calls _insert_job unless the job's external id is taken, and stores the
 -- options of the request.
@@ -9674,7 +9669,8 @@ declare
   target queue;
   valid boolean; -- False if an optional argument is invalid, otherwise true or null.
   request job_request; -- Stays null for a job without further arguments.
-  plain boolean;
+  keys record;
+  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
   lane bigint;
   clock timestamptz;
   result record;
@@ -9711,13 +9707,17 @@ begin
       target := _apply_job_options(target, options);
       plain := options - '{keep_done,external_id}'::text[] = '{}';
     end if;
-    if target.policy <> 'standard'
-      or not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
       or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
         retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
         on_dead) > 0
     then
-      request := _checked_request(target, request);
+      request := _checked_request(request);
+    end if;
+    if target.policy <> 'standard' then
+      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+      request.dedup_key := keys.dedup_key;
+      request.group_key := keys.group_key;
     end if;
     plain := (plain and dedup_mode <> 'replace') is not false
       and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
@@ -9995,7 +9995,7 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _apply_job_options(source, a.options), _checked_request(source, a);
+    perform _apply_job_options(source, a.options), _checked_request(a);
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;

@@ -49,6 +49,7 @@ select c.relname,
    from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped)
 from pg_class c
 where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind = any (%s)
+  and coalesce(obj_description(c.reltype, 'pg_type'), '') !~ 'Private[.]$'
 order by c.relname
 """
 

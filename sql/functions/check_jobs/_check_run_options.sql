@@ -32,9 +32,13 @@ begin
   if num_nonnulls(retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter) = 0 then
     return;
   end if;
-  perform _check_duration('retry_delay', retry_delay),
-    _check_duration('retry_max_delay', retry_max_delay),
-    _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  if retry_delay is not null then
+    perform _check_duration('retry_delay', retry_delay);
+  end if;
+  if num_nonnulls(retry_max_delay, retry_backoff) > 0 then
+    perform _check_duration('retry_max_delay', retry_max_delay),
+      _check_choice('retry_backoff', retry_backoff, '{fixed,linear,exponential}');
+  end if;
   if not retry_factor between 1 and 1000 then
     raise exception 'retry_factor is out of range'
       using errcode = '22023',

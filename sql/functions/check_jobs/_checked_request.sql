@@ -1,18 +1,16 @@
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
--- with fixed run intervals and with the keys that the queue's policy gives it.
+-- with _fixed_interval applied to its run options.
 --
 -- Locks:  none.
 -- Raises: 22023.
 -- Notes:  _check_job and _apply_job_options validate the other fields. A check is called only if it
 --         can fail, because each call costs more than its condition.
-create or replace function _checked_request(target queue, r job_request)
+create or replace function _checked_request(r job_request)
 returns job_request
 language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  keys record;
 begin
   if r.max_attempts < 1 or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter) > 0
@@ -34,11 +32,6 @@ begin
   end if;
   if num_nonnulls(r.depends_on, r.on_dead) > 0 then
     perform _check_links(r.depends_on, r.on_dead);
-  end if;
-  if target.policy <> 'standard' then
-    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
-    r.dedup_key := keys.dedup_key;
-    r.group_key := keys.group_key;
   end if;
   if r.options ?| '{dedup_aligned,dedup_offset}' then
     perform _check_alignment(r.options, r.dedup_mode, r.dedup_for);

@@ -18,11 +18,13 @@ as $$
 declare
   id bigint;
 begin
+  perform from job_external_id x
+  where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+  if found then
+    return null;
+  end if;
   insert into job_external_id as x (queue_id, job_id, number, sweep_at, created_at, external_id)
-  select queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id
-  where not exists (
-    select from job_external_id e
-    where e.external_id = external_id collate "C" and e.queue_id = queue_id)
+  values (queue_id, _next_job_id(), 1, _now() + interval '1 minute', _now(), external_id)
   on conflict do nothing
   returning x.job_id into id;
   return id;

@@ -24,6 +24,10 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
+  expires_in constant interval := _fixed_interval(shared.expires_in);
+  retry_delay constant interval := _fixed_interval(shared.retry_delay);
+  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
   used integer[] := array[0];
   priority integer;
   lane bigint;
@@ -45,14 +49,6 @@ begin
   if cardinality(group_keys) > 100 then
     clocks := _spread_clock(clock, cardinality(group_keys));
   end if;
-  if num_nonnulls(shared.visibility_timeout, shared.expires_in, shared.retry_delay,
-    shared.retry_max_delay) > 0
-  then
-    shared.visibility_timeout := _fixed_interval(shared.visibility_timeout);
-    shared.expires_in := _fixed_interval(shared.expires_in);
-    shared.retry_delay := _fixed_interval(shared.retry_delay);
-    shared.retry_max_delay := _fixed_interval(shared.retry_max_delay);
-  end if;
 
   with inserted as (
     insert into job (
@@ -64,10 +60,10 @@ begin
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
       target.version, case when u.group_key is not null then _turn_queued() end,
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(shared.expires_in, target.expires_in),
-      shared.expires_in, target.keep_done, u.group_key, shared.max_attempts,
-      shared.visibility_timeout, shared.retry_backoff, shared.retry_factor, shared.retry_delay,
-      shared.retry_max_delay, shared.retry_jitter, u.headers, u.payload
+        + coalesce(expires_in, target.expires_in),
+      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
+      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
+      u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats), unnest(clocks)

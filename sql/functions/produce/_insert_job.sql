@@ -1,5 +1,5 @@
 -- _insert_job: inserts, replaces or deduplicates one job. The caller has applied _check_job,
--- _apply_job_options and _checked_request. The field `options` is ignored.
+-- _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.
 --
 -- Locks:  as _register_producer, _resolve_key and _link_new_jobs.
 -- Raises: as _resolve_key and _link_new_jobs.

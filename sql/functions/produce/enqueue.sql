@@ -45,7 +45,8 @@ declare
   target queue;
   valid boolean; -- False if an optional argument is invalid, otherwise true or null.
   request job_request; -- Stays null for a job without further arguments.
-  plain boolean;
+  keys record;
+  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
   lane bigint;
   clock timestamptz;
   result record;
@@ -82,13 +83,17 @@ begin
       target := _apply_job_options(target, options);
       plain := options - '{keep_done,external_id}'::text[] = '{}';
     end if;
-    if target.policy <> 'standard'
-      or not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
       or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
         retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
         on_dead) > 0
     then
-      request := _checked_request(target, request);
+      request := _checked_request(request);
+    end if;
+    if target.policy <> 'standard' then
+      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+      request.dedup_key := keys.dedup_key;
+      request.group_key := keys.group_key;
     end if;
     plain := (plain and dedup_mode <> 'replace') is not false
       and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;

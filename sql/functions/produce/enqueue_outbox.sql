@@ -33,7 +33,7 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _apply_job_options(source, a.options), _checked_request(source, a);
+    perform _apply_job_options(source, a.options), _checked_request(a);
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;

@@ -257,6 +257,12 @@ def test_upgrade_fails_after_lock_timeout_and_changes_nothing(
 PAUSED = {
     "enqueue": ("select job_id > 0 from enqueue('q', dedup_key => 'k')", PAUSE.format("dedup"), 0),
     "enqueue with depends_on": (CALLS["depends_on"], PAUSE.format("link"), 0),
+    "enqueue_many with keys": (
+        "select count(*) = 2 from enqueue_many('q', '{1,2}', group_keys => '{g,g}',"
+        " dedup_keys => '{a,b}', dedup_mode => 'replace')",
+        PAUSE.format("dedup"),
+        0,
+    ),
     # A session's first claim from a queue runs maintenance, which deletes from dead_job.
     "claim": ("select count(*) = 1 from claim('unused', 'w')", PAUSE.format("dead_job"), 0),
     "ack before delete": (ACK, "select require_lease(2, 1)", 1),

@@ -218,6 +218,10 @@ def dedup_calls(session):
         "enqueue with a key in use": session.plans(enqueue),
         "replace": session.plans(replace),
     }
+    options = f"jsonb_build_object('external_id', {key}::text)"
+    named = f"select pgq_sql.enqueue('q', options => {options})"
+    plans["enqueue with an external id"] = session.plans(named)
+    plans["enqueue with an external id in use"] = session.plans(named)
     throttle = enqueue.replace(")", ", dedup_for => '1 h')").replace(key, "'often'")
     debounce = throttle.replace("'often'", "'calm', dedup_mode => 'debounce'")
     plans["throttle"] = session.plans(throttle)
