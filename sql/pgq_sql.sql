@@ -21928,8 +21928,8 @@ begin
         _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
     end if;
     -- Only a rollback releases the locks.
-    raise exception 'the test of the group has ended' using errcode = 'P0001';
-  exception when raise_exception then
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
     return can_start;
   end;
 end

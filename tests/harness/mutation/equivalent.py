@@ -32,6 +32,7 @@ EQUIVALENT = {
     "_blocked_in_group/comparison/(coalesce(j.resume_at, j.run_at), j.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
         "the job is due, so it cannot match itself"
     ),
+    "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",

@@ -146,3 +146,16 @@ def test_large_batch_keeps_its_order_and_its_explicit_run_times(queue):
     claimed = scalar(queue, "select array_agg(job_id) from claim_group('q', 'w', 500)")
     assert claimed == [*range(1, 301), last]
     assert scalar(queue, "select count(*) from job where run_at = '2100-01-01'") == 150
+
+
+def test_round_robin_returns_to_a_slot_holder_at_the_tail(queue, client):
+    client.alter_queue("q", options={"group_order": "round_robin"})
+    queue.execute(CLOCK.read_bytes())
+    queue.execute("set test.ahead = '0'")
+    queue.execute("select enqueue('q', group_key => 'z')")
+    queue.execute("select release(job_id, token) from claim('q', 'w')")
+    queue.execute("select enqueue('q', group_key => 'a') from generate_series(1, 3)")
+    advance_tail(queue)
+    assert scalar(queue, "select min(run_at) = _queue_tail(min(lane_id) >> 16, _now()) from job")
+    run = "select group_key from claim('q', 'w') where ack(job_id, token) = 'acked'"
+    assert [scalar(queue, run) for _ in range(2)] == ["a", "z"]
