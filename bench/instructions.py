@@ -64,7 +64,7 @@ def count(cluster: Cluster, database: str) -> dict[str, int]:
     names, script = zip(*statements(), strict=True)
     output = cluster.data / f"{database}.callgrind"
     options = "-q --tool=callgrind --dump-before=ReadyForQuery --combine-dumps=yes --dump-line=no"
-    backend = [cluster.bindir / "postgres", "--single", "-F", "-D", cluster.data, database]
+    backend = [str(cluster.bindir / "postgres"), "--single", "-F", f"-D{cluster.data}", database]
     result = subprocess.run(
         ["valgrind", *options.split(), f"--callgrind-out-file={output}", *backend],
         input="\n".join(script) + "\n",

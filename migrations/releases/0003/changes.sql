@@ -1498,6 +1498,7 @@ declare
   external_id text;
   previous text;
   holder bigint;
+  request job_request;
   result record;
 begin
   select array_agg(distinct r.parent_id) filter (where r.parent_id is not null),
@@ -1527,14 +1528,21 @@ begin
   end if;
 
   for i, holder in select * from unnest(places, holders) loop
-    external_id := (requests[i]).options ->> 'external_id';
+    request := requests[i];
     if holder is not null and not replacing then
       ids[i] := holder;
-      if external_id is not null then
-        perform _assign_external_id(target.id, external_id, holder);
+      if request.options ->> 'external_id' is not null then
+        perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
     elsif ids[i] is null then
-      result := _call_enqueue(target.name, requests[i]);
+      -- _call_enqueue would add about 5% to each job.
+      result := enqueue(
+        target.name, request.payload, request.priority, request.delay, request.run_at,
+        request.max_attempts, request.visibility_timeout, request.expires_in, request.retry_backoff,
+        request.retry_factor, request.retry_delay, request.retry_max_delay, request.retry_jitter,
+        request.group_key, request.dedup_key, request.dedup_mode, request.dedup_for,
+        request.dedup_max_wait, request.parent_id, request.depends_on, request.on_dead,
+        request.headers, request.options);
       ids[i] := result.job_id;
       outcomes[i] := result.outcome;
     end if;

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from pgq_sql._schema import _releases
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST, pgq
 from support.servers import Server, wait_for_lock, wait_until
@@ -358,6 +359,7 @@ def test_prepared_statements_succeed_after_the_migration(
 ) -> None:
     """A prepared `select *` raises an error if its result columns have changed."""
     views = column(conn, "select viewname from pg_views where schemaname = 'pgq_sql'")
+    views = [view for view in views if ("view", view) in _releases.definitions(end)]
     functions = ["enqueue('q')", "enqueue_many('q', '{1}')", "claim('q', 'w')", "pop('q')"]
     functions += ["heartbeat(2, 1)", "ack_many('{4}', '{1}')", "get_job(1)", "list_jobs('q')"]
     functions += ["queue_stats('q')", "count_jobs('q')", "sweep()"]
