@@ -22,7 +22,9 @@ from support.fixtures import CHOICE, dbname_of, no_session_left
 from support.proxy import Proxy
 from support.servers import Choice, install, wait_until
 
-pytest.register_assert_rewrite("harness.races.interleaving", "harness.oracles.state_machine")
+pytest.register_assert_rewrite(
+    "harness.lifecycle", "harness.races.interleaving", "harness.oracles.state_machine"
+)
 
 MAX_PROCESSES = 16  # each runs its own server
 LABEL = pytest.StashKey[str]()

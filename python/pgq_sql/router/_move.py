@@ -294,8 +294,8 @@ class _Move:
             if old.client.pause_queue(queue, conn=old.conn):
                 raise InvalidState(f'nothing was moved because queue "{queue}" was resumed')
         jobs, last_job_id = self._lock(old, ids)
-        if not (old.transfers_expired_leases and new.transfers_expired_leases):
-            old.recover_leases(self.queues)
+        # An export would lose the time at which a lease expired, and whether a limit ended it.
+        if old.recover_leases(self.queues):
             jobs, last_job_id = old.lock(ids)
         with old.export(self.queues) as lines:
             self.counts = new.client.import_jobs(lines, conn=new.conn)

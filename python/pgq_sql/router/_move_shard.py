@@ -41,9 +41,6 @@ def value(conn: Connection, query: LiteralString, *values: object) -> Any:
 class MoveShard:
     """A transaction on a shard, as the owner of its schema."""
 
-    transfers_expired_leases = True
-    """Whether export and import count the attempt of a lease that has expired."""
-
     def __init__(self, conn: Connection, client: Client) -> None:
         self.conn, self.client = conn, client
 
@@ -86,13 +83,14 @@ class MoveShard:
         query = "select count(*) from jobs where queue = any (%s) and state = 'running'"
         return int(value(self.conn, query, queues))
 
-    def recover_leases(self, queues: list[str]) -> None:
-        """Sweep the queues for as long as that recovers expired leases."""
+    def recover_leases(self, queues: list[str]) -> bool:
+        """Sweep the queues while that recovers expired leases. Return whether there were any."""
         query = "select count(lease_until) from jobs where queue = any (%s)"
         previous = None
         while (leases := value(self.conn, query, queues)) and leases != previous:
             previous = leases
             self.conn.execute("select from unnest(%s::text[]) q, sweep_queue(q)", [queues])
+        return previous is not None
 
     @contextmanager
     def export(self, queues: list[str]) -> Iterator[Iterator[str]]:

@@ -63,8 +63,6 @@ _DROP = (
 class MoveShard0002(MoveShard):
     """A shard of release 0002. It stores no owners of schedules and no ids of moved jobs."""
 
-    transfers_expired_leases = False
-
     def check(self, queues: list[str]) -> list[int]:
         self.conn.execute("select _lock_queue_table()")
         ids = [value(self.conn, "select (_find_queue(%s)).id", queue) for queue in queues]

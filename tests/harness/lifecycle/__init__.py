@@ -1,0 +1,1 @@
+"""The rows and columns of the lifecycle matrix: job features, and operations on a job."""

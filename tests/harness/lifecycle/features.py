@@ -1,0 +1,443 @@
+"""The features of the matrix. Each sets up the job "x", and checks its guarantees afterwards."""
+
+from datetime import UTC, datetime
+
+from harness.lifecycle.cell import BACKOFF, DAY, HOUR, LEASE, MINUTE, SECOND
+
+
+class Feature:
+    """`queue` has arguments and options of create_queue, and `job` those of enqueue."""
+
+    lease = LEASE
+    links = ()
+    """The arguments of enqueue that the hooks pass, because their values are job ids."""
+    replace_outcome = "replaced"
+    """The outcome of an enqueue that tries to replace the job, or None if it is rejected."""
+
+    def __init__(self, queue=None, **job):
+        self.queue, self.job = queue or {}, job
+
+    def due(self, enqueued_at):
+        return enqueued_at
+
+    def due_after_expiry(self, _swept_at):
+        return None
+
+    def restore_outcome(self, _cell):
+        return "restored"
+
+    def before_enqueue(self, cell):
+        """Add the jobs that the job refers to."""
+
+    def after_enqueue(self, cell):
+        """Add the jobs that follow the job."""
+
+    def before_claim(self, cell):
+        """Make the job ready."""
+
+    def check(self, cell, expected):
+        assert cell.run_rounds() == "x" * expected.live
+
+
+class Settings(Feature):
+    """Every value stays with its job or queue."""
+
+    def check(self, cell, expected):
+        (queue,) = cell.rows("select * from pgq_sql.queues where queue = %s", cell.q)
+        for name in self.queue.keys() - {"options"}:
+            assert getattr(queue, name) == self.queue[name], name
+        if expected.live:
+            job = cell.client.get_job(cell.job().job_id)
+            assert {name: getattr(job, name) for name in self.job} == self.job
+        super().check(cell, expected)
+
+
+class Scheduled(Feature):
+    """A job that is not due does not start, and does not delay its group."""
+
+    def due(self, enqueued_at):
+        return self.job.get("run_at") or enqueued_at + self.job["delay"]
+
+    def before_claim(self, cell):
+        assert cell.client.promote(cell.job().job_id) == "promoted"
+        cell.expected.run_at = cell.now
+
+    def check(self, cell, expected):
+        cell.add("a", group_key=self.job.get("group_key"))
+        if not expected.live:
+            assert cell.run_rounds() == "a"
+        elif expected.run_at is None or expected.run_at <= cell.now + BACKOFF:
+            assert cell.run_rounds() in (["x a"] if "group_key" in self.job else ["xa", "ax"])
+        else:
+            assert (cell.run_rounds(), cell.state()) == ("a", "scheduled")
+
+
+class Expiring(Feature):
+    """The deadline restarts with the job, and otherwise stays."""
+
+    def check(self, cell, expected):
+        if expected.live:
+            returned = expected.fate in ("restored", "redriven")
+            start = expected.fate_at if returned else expected.enqueued_at
+            assert cell.job().expires_at == start + HOUR
+            cell.advance(start + HOUR - cell.now)
+            assert cell.run_round() == []
+            cell.client.sweep()
+            assert (cell.state(), cell.job().reason) == ("dead", "expired")
+
+
+class InitialState(Feature):
+    """A job from another system is suspended, has used attempts and has children that ended."""
+
+    replace_outcome = "inserted"
+
+    def before_claim(self, cell):
+        assert cell.client.resume(cell.job().job_id) == "resumed"
+        cell.expected.run_at = None
+
+    def restore_outcome(self, _cell):
+        return "suspended"
+
+    def check(self, cell, expected):
+        if expected.live:
+            job_id = cell.job().job_id
+            if expected.fate != "restored":
+                assert [each.result for each in cell.client.child_results(job_id)] == [7]
+            if expected.fate == "restored" or not (expected.claims or expected.fate == "redriven"):
+                assert cell.run_rounds() == ""
+                assert cell.client.resume(job_id) == "resumed"
+        super().check(cell, expected)
+
+
+class Group(Feature):
+    """The jobs a, b and c follow the job in its group, and start in order, `limit` at a time."""
+
+    def __init__(self, limit, queue=None, **job):
+        super().__init__(queue, **job)
+        self.limit = limit
+
+    def after_enqueue(self, cell):
+        for payload in "abc":
+            assert cell.add(payload, **self.job) == "inserted"
+
+    def order(self, expected):
+        if expected.fate in ("removed", "restored"):
+            return "abcx" * expected.live
+        return "x" * expected.live + "abc"
+
+    def check(self, cell, expected):
+        order = self.order(expected)
+        rounds = [order[start : start + self.limit] for start in range(0, len(order), self.limit)]
+        assert list(map(sorted, cell.run_rounds().split())) == list(map(sorted, rounds))
+
+
+class Backlog(Group):
+    """The job waits behind "p", which holds the slot of the group until its retry."""
+
+    def before_enqueue(self, cell):
+        cell.add("p", **self.job)
+        (job,) = cell.client.claim(cell.q, "worker")
+        cell.client.retry(job.job_id, job.token, delay=DAY)
+
+    def after_enqueue(self, cell):
+        super().after_enqueue(cell)
+        assert (cell.run_round(), cell.state()) == ([], "waiting")
+
+    def before_claim(self, cell):
+        assert cell.run_round() == []
+        cell.client.promote(cell.job("p").job_id)
+        assert cell.run_round() == ["p"]
+
+    def check(self, cell, expected):
+        if not expected.claims and expected.fate != "removed":
+            self.before_claim(cell)
+        super().check(cell, expected)
+
+
+class Singleton(Group):
+    replace_outcome = None
+
+
+class Blocking(Group):
+    """A dead job stops its group until it is unblocked."""
+
+    def check(self, cell, expected):
+        blocked = [each.job_id for each in cell.client.blocked_groups() if each.queue == cell.q]
+        assert blocked == ([cell.job().job_id] if expected.fate == "dead" else [])
+        if blocked:
+            assert cell.run_rounds() == ""
+            assert cell.client.unblock_group(cell.q, "g") == 1
+        super().check(cell, expected)
+
+
+class Limited(Feature):
+    """The queue starts one job at a time."""
+
+    def after_enqueue(self, cell):
+        cell.add("a")
+
+    def check(self, cell, expected):
+        payloads = "" if expected.fate == "removed" else "a" + "x" * expected.live
+        assert sorted(cell.run_rounds().split()) == list(payloads)
+
+
+class RateLimited(Feature):
+    """The queue starts one job in an hour."""
+
+    def check(self, cell, expected):
+        cell.add("a")
+        cell.add("b")
+        recreated = expected.copied or expected.fate == "removed"
+        assert len(cell.run_rounds()) == (recreated or not expected.claims)
+
+
+class Key(Feature):
+    """A live job holds its dedup key, unless it was redriven."""
+
+    def held(self, expected):
+        return expected.live and expected.fate != "redriven"
+
+    def until(self, _expected):
+        return None
+
+    def check(self, cell, expected):
+        query = "select job_id, until from pgq_sql.dedup_keys where queue = %s"
+        keys = cell.rows(query, cell.q)
+        assert [key.until for key in keys] == [self.until(expected)] * self.held(expected)
+        if keys and expected.live:
+            assert keys[0].job_id == cell.job().job_id
+        outcome = cell.add("a", dedup_key="k")
+        assert outcome == ("existing" if self.held(expected) else "inserted")
+
+
+class Window(Key):
+    """The key outlasts the job, unless the job is cancelled or removed."""
+
+    def held(self, expected):
+        return expected.fate not in ("cancelled", "removed")
+
+    def until(self, expected):
+        if expected.fate == "restored":
+            return None
+        if "dedup_aligned" in self.job:
+            return (self.started + DAY).replace(hour=0) + self.job["dedup_offset"]
+        return self.started + HOUR
+
+    def before_enqueue(self, cell):
+        """Start at noon, far from the end of an aligned window."""
+        cell.advance(DAY - (cell.now - datetime(2000, 1, 1, 12, tzinfo=UTC)) % DAY)
+        self.started = cell.now
+
+
+class Debounced(Key):
+    def due(self, enqueued_at):
+        return enqueued_at + self.job["dedup_for"]
+
+    def before_claim(self, cell):
+        cell.advance(cell.expected.run_at - cell.now)
+
+
+class Policy(Feature):
+    """The policy decides whether a second job is accepted, and whether it runs with the first."""
+
+    def check(self, cell, expected):
+        policy, started = self.queue["policy"], expected.claims and not expected.restarted
+        held = expected.live and expected.fate != "redriven"
+        if policy != "exclusive" and started:
+            held = False
+        assert cell.add("a", **self.job) == ("existing" if held else "inserted")
+        order = "x" * expected.live + "a" * (not held)
+        if policy == "short":
+            assert sorted(cell.run_rounds()) == sorted(order)
+        else:
+            assert cell.run_rounds() == " ".join(order)
+
+
+class ExternalId(Feature):
+    """The id names the job while it is stored, and is free afterwards."""
+
+    def check(self, cell, expected):
+        stored = cell.job() or cell.letter()
+        found = cell.client.get_job_by_external_id(cell.q, "e")
+        assert getattr(found, "job_id", None) == getattr(stored, "job_id", None)
+        assert cell.add("a", external_id="e") == ("existing" if stored else "inserted")
+        if expected.fate == "dead":
+            assert bool(cell.letter()) == ("dead_letter_queue" in self.queue)
+
+
+class Awaited(Feature):
+    """The job "w" waits for the job, as its parent or by a dependency."""
+
+    def __init__(self, link, on_dead):
+        super().__init__()
+        self.link, self.on_dead, self.links = link, on_dead, {link, "on_dead"}
+
+    def before_enqueue(self, cell):
+        if self.link == "parent_id":
+            parent = cell.client.enqueue(cell.side, "w", on_dead=self.on_dead)
+            cell.options["parent_id"] = parent.job_id
+
+    def after_enqueue(self, cell):
+        if self.link == "depends_on":
+            awaited = [cell.job().job_id]
+            cell.client.enqueue(cell.side, "w", depends_on=awaited, on_dead=self.on_dead)
+
+    def check(self, cell, expected):
+        if expected.live:
+            assert cell.run_round(cell.side) == []
+            assert (cell.state("w"), cell.job("w").waits_for) == ("waiting", cell.job().job_id)
+            assert cell.run_rounds() == "x"
+        succeeded = expected.live or expected.fate == "done"
+        if succeeded and self.link == "parent_id":
+            results = cell.client.child_results(cell.job("w").job_id)
+            assert [each.outcome for each in results] == ["acked"]
+        runs = succeeded or self.on_dead == "run"
+        assert cell.run_round(cell.side) == ["w"] * runs
+        assert cell.state("w") == (None if runs else "suspended")
+
+
+class Waiting(Feature):
+    """The job waits for the job "w", which is its child or a dependency."""
+
+    def __init__(self, link):
+        super().__init__()
+        self.link, self.links = link, {link}
+        self.replace_outcome = "inserted" if link == "parent_id" else "replaced"
+
+    def before_enqueue(self, cell):
+        if self.link == "depends_on":
+            cell.options["depends_on"] = [cell.client.enqueue(cell.side, "w").job_id]
+
+    def after_enqueue(self, cell):
+        if self.link == "parent_id":
+            cell.client.enqueue(cell.side, "w", parent_id=cell.job().job_id)
+
+    def before_claim(self, cell):
+        assert cell.run_round() == []
+        assert cell.run_round(cell.side) == ["w"]
+
+    def restore_outcome(self, cell):
+        return "restored" if self.link == "depends_on" and cell.expected.claims else "suspended"
+
+    def check(self, cell, expected):
+        if expected.fate == "restored" and self.restore_outcome(cell) == "suspended":
+            assert cell.run_rounds() == ""
+            assert cell.client.resume(cell.job().job_id) == "resumed"
+        elif expected.live and not expected.claims:
+            assert cell.run_rounds() == ""
+            assert cell.run_round(cell.side) == ["w"]
+        elif self.link == "parent_id" and not expected.claims:
+            child = {"dead": "dead", "cancelled": None, "removed": "ready"}[expected.fate]
+            assert cell.state("w") == child
+        super().check(cell, expected)
+
+
+class RunLimit(Feature):
+    """No lease outlasts the limit, and a job that reaches it waits for its backoff."""
+
+    lease = 20 * SECOND
+
+    def due_after_expiry(self, swept_at):
+        return swept_at + BACKOFF
+
+    def check(self, cell, expected):
+        if expected.lease_expired:
+            assert "max_run_time" in cell.job().last_error
+        cell.advance(MINUTE)
+        jobs = cell.client.claim(cell.q, "worker")
+        assert [job.lease_until for job in jobs] == [cell.now + self.lease] * expected.live
+        for job in jobs:
+            beat = cell.client.heartbeat(job.job_id, job.token, extend=HOUR)
+            assert beat.lease_until == job.lease_until
+
+
+class Crashed(Feature):
+    """The leases of the job and of "a" have expired three times, so a worker gets only one."""
+
+    def after_enqueue(self, cell):
+        cell.add("a")
+        for _ in range(3):
+            first, _ = cell.client.claim(cell.q, "crashes", 2)
+            cell.advance(LEASE + SECOND)
+            cell.client.sweep_queue(cell.q)
+            cell.expected.failed_at.append(first.lease_until)
+        cell.expected.attempt, cell.expected.run_at = 3, cell.job().run_at
+
+    def check(self, cell, expected):
+        cell.advance(MINUTE)
+        claimed = sorted(job.payload for job in cell.client.claim(cell.q, "worker", 2))
+        failed = len(expected.failed_at) > 3 and not expected.lease_expired
+        if expected.fate == "kept" and not failed and not expected.copied:
+            assert len(claimed) == 1
+        else:
+            assert claimed == ["a"] * (expected.fate != "removed") + ["x"] * expected.live
+
+
+class Retained(Feature):
+    """A job that has ended stays for an hour."""
+
+    def check(self, cell, expected):
+        if expected.live:
+            assert cell.run_rounds() == "x"
+        if (job := cell.job()) and (job.state != "dead" or "keep_dead" in self.queue):
+            for offset, stored in ((-SECOND, True), (MINUTE, False)):
+                cell.advance(job.ended_at + HOUR + offset - cell.now)
+                cell.client.sweep_queue(cell.q)
+                assert bool(cell.job()) == stored
+
+
+FEATURES = {
+    "plain": Feature(),
+    "settings": Settings(
+        {"notify": False, "max_payload": 5000, "retry_factor": 3, "retry_max_delay": HOUR}
+        | {"options": {"max_backlog": 100}},
+        priority=5,
+        headers={"h": 1},
+        max_attempts=7,
+        visibility_timeout=LEASE,
+        retry_backoff="linear",
+        retry_factor=4,
+        retry_delay=BACKOFF,
+        retry_max_delay=DAY,
+        retry_jitter=(1, 1),
+    ),
+    "run_at": Scheduled(run_at=datetime(2200, 1, 1, tzinfo=UTC)),
+    "delay in a group": Scheduled(delay=DAY, group_key="g"),
+    "job expiry": Expiring(expires_in=HOUR),
+    "queue expiry": Expiring({"expires_in": HOUR}),
+    "initial state": InitialState(
+        suspended=True,
+        attempt=2,
+        last_error="earlier",
+        child_results=[{"outcome": "acked", "result": 7}],
+    ),
+    "group of 1": Group(1, group_key="g"),
+    "group of 3": Group(3, {"group_limit": 3}, group_key="g"),
+    "group backlog": Backlog(1, group_key="g"),
+    "round robin": Group(1, {"options": {"group_order": "round_robin"}}, group_key="g"),
+    "blocking": Blocking(1, {"dead_group": "block"}, group_key="g"),
+    "max_running": Limited({"max_running": 1}),
+    "rate limit": RateLimited({"rate_limit": 1, "rate_interval": HOUR}),
+    "short": Policy({"policy": "short"}, dedup_key="k"),
+    "singleton": Singleton(1, {"policy": "singleton"}, dedup_key="k"),
+    "stately": Policy({"policy": "stately"}, dedup_key="k"),
+    "exclusive": Policy({"policy": "exclusive"}, dedup_key="k"),
+    "dedup key": Key(dedup_key="k"),
+    "window": Window(dedup_key="k", dedup_for=HOUR),
+    "aligned window": Window(dedup_key="k", dedup_for=DAY, dedup_aligned=True, dedup_offset=HOUR),
+    "debounce": Debounced(
+        dedup_key="k", dedup_mode="debounce", dedup_for=MINUTE, dedup_max_wait=HOUR
+    ),
+    "external id": ExternalId(external_id="e"),
+    "dead-letter queue": ExternalId({"dead_letter_queue": True}, external_id="e"),
+    "child": Awaited("parent_id", "run"),
+    "child of a held parent": Awaited("parent_id", "hold"),
+    "dependency": Awaited("depends_on", "hold"),
+    "parent": Waiting("parent_id"),
+    "dependent": Waiting("depends_on"),
+    "job run limit": RunLimit(max_run_time=RunLimit.lease),
+    "queue run limit": RunLimit({"max_run_time": RunLimit.lease}),
+    "crash isolation": Crashed(),
+    "queue retention": Retained({"keep_done": HOUR, "keep_dead": HOUR}),
+    "job retention": Retained(keep_done=HOUR, external_id="e"),
+}

@@ -1,0 +1,257 @@
+"""The operations of the matrix. Each changes the job "x" and records what must be true then."""
+
+from dataclasses import dataclass
+from functools import partial
+
+import pytest
+
+from harness.lifecycle.cell import BACKOFF, HOUR, SECOND
+from pgq_sql import InvalidArgument, router
+
+OPERATIONS = {}
+
+
+@dataclass(frozen=True)
+class Operation:
+    apply: object
+    functions: list
+    """The public SQL functions that it stands for."""
+    job: dict
+    """The options that it requires of the job."""
+    slow: bool
+    """Its cells run only with the slow tests, because it resembles another operation."""
+
+    @property
+    def needs_router(self):
+        return self.apply.func is move
+
+
+def operation(name, functions, *, job=None, slow=False, **arguments):
+    def register(apply):
+        OPERATIONS[name] = Operation(
+            partial(apply, **arguments), functions.split(), job or {}, slow
+        )
+        return apply
+
+    return register
+
+
+def record(cell, fate):
+    expected = cell.expected
+    expected.fate, expected.fate_at = fate, cell.now
+    if expected.restarted:
+        expected.attempt = 0
+    cell.advance(SECOND)
+
+
+def settle(cell, job, action, how, *errors):
+    """Settle a job with the single, the batch or the combined function. Return the outcome."""
+    if how == "one":
+        return getattr(cell.client, action)(job.job_id, job.token, *errors)
+    if how == "many":
+        many = getattr(cell.client, f"{action}_many")
+        return many([job.job_id], [job.token], *([each] for each in errors))[0].outcome
+    settled, _ = cell.client.settle_and_claim(
+        [],
+        "worker",
+        job_ids=[job.job_id],
+        tokens=[job.token],
+        actions=[action],
+        errors=list(errors) or None,
+    )
+    return settled[0].outcome
+
+
+@operation("ack", "claim ack", how="one")
+@operation("ack_many", "ack_many", slow=True, how="many")
+@operation("ack and claim", "settle_and_claim", slow=True, how="combined")
+def ack(cell, how):
+    assert settle(cell, cell.claim(), "ack", how) == "acked"
+    record(cell, "done")
+
+
+@operation("pop", "pop", slow=True)
+def pop(cell):
+    cell.make_ready()
+    assert [job.payload for job in cell.client.pop(cell.q)] == ["x"]
+    record(cell, "done")
+
+
+@operation("discard done", "ack_and_keep discard_done", slow=True)
+def discard_done(cell):
+    job = cell.claim()
+    assert cell.client.ack_and_keep(job.job_id, job.token, keep_done=HOUR) == "acked"
+    assert cell.client.discard_done(job.job_id) == "discarded"
+    cell.expected.discarded = True
+    record(cell, "done")
+
+
+@operation("retry", "retry", how="one")
+@operation("retry_many", "retry_many", slow=True, how="many")
+@operation("retry and claim", "settle_and_claim", slow=True, how="combined")
+def retry(cell, how):
+    assert settle(cell, cell.claim(), "retry", how, "failure") == "retried"
+    cell.expected.failed_at.append(cell.now)
+    cell.expected.run_at = cell.now + BACKOFF
+
+
+@operation("release", "release", slow=True, how="one")
+@operation("release_many", "release_many", slow=True, how="many")
+def release(cell, how):
+    assert settle(cell, cell.claim(), "release", how) == "released"
+    cell.expected.attempt -= 1
+    cell.expected.run_at = None
+
+
+def let_lease_expire(cell):
+    job = cell.claim()
+    cell.advance(job.lease_until - cell.now + 5 * SECOND)
+    assert cell.client.ack(job.job_id, job.token) == "lost"
+    cell.expected.failed_at.append(job.lease_until)
+    cell.expected.lease_expired = True
+    cell.expected.run_at = cell.feature.due_after_expiry(cell.now)
+
+
+@operation("lease expiry", "sweep", sweep=lambda cell: cell.client.sweep())
+@operation("sweep_queue", "sweep_queue", slow=True, sweep=lambda c: c.client.sweep_queue(c.q))
+def lease_expiry(cell, sweep):
+    let_lease_expire(cell)
+    sweep(cell)
+
+
+@operation("suspend and resume", "suspend resume", slow=True)
+def suspend_and_resume(cell):
+    job_id = cell.job().job_id
+    if not cell.options.get("suspended"):
+        assert cell.client.suspend(job_id) == "suspended"
+        assert cell.state() == "suspended"
+        assert cell.client.resume(job_id) == "resumed"
+        cell.expected.run_at = cell.expected.run_at if cell.expected.run_at > cell.now else None
+
+
+@operation("cancel", "cancel", running=False)
+@operation("cancel running", "cancel", slow=True, running=True)
+def cancel(cell, running):
+    job = cell.claim() if running else cell.job()
+    assert cell.client.cancel(job.job_id, cascade=True) == "cancelled"
+    assert cell.client.ack(job.job_id, job.token) == "gone"
+    record(cell, "cancelled")
+
+
+@operation("restore", "restore_job", job={"keep_done": HOUR}, running=False)
+@operation("restore running", "restore_job", job={"keep_done": HOUR}, slow=True, running=True)
+def restore(cell, running):
+    cancel(cell, running)
+    outcome = cell.client.restore_job(cell.job().job_id)
+    assert outcome == cell.feature.restore_outcome(cell)
+    if cell.expected.run_at is None or cell.expected.run_at <= cell.now:
+        cell.expected.run_at = cell.now
+    record(cell, "restored")
+
+
+@operation("dead-letter", "dead_letter", how="one")
+@operation("dead_letter_many", "dead_letter_many", slow=True, how="many")
+@operation("dead-letter waiting", "dead_letter_job", slow=True, how=None)
+def dead_letter(cell, how):
+    if how:
+        assert settle(cell, cell.claim(), "dead_letter", how, "failure") == "dead"
+    else:
+        assert cell.client.dead_letter_job(cell.job().job_id, "failure") == "dead"
+    cell.expected.failed_at.append(cell.now)
+    record(cell, "dead")
+
+
+@operation("redrive", "redrive redrive_queue", how="one")
+@operation("redrive waiting", "redrive", slow=True, how=None)
+@operation("redrive by filter", "change_jobs", slow=True, how="one", by_filter=True)
+@operation("redrive imported", "redrive", slow=True, how="one", copy=True)
+def redrive(cell, how, by_filter=False, copy=False):
+    dead_letter(cell, how)
+    if copy:
+        export_and_import(cell)
+    if cell.letter():
+        assert len(cell.client.redrive_queue(cell.letters)) == 1
+        cell.expected.enqueued_at = cell.now
+    elif by_filter:
+        assert cell.client.change_jobs("redrive", {"queue": cell.q})
+    else:
+        cell.client.redrive([cell.job().job_id])
+    cell.expected.run_at = None
+    record(cell, "redriven")
+
+
+@operation("replace", "enqueue", job={"dedup_key": "k"})
+def replace(cell):
+    options = {k: v for k, v in cell.options.items() if k != "external_id"}
+    options["dedup_mode"] = "debounce" if options.get("dedup_mode") == "debounce" else "replace"
+    if cell.feature.replace_outcome is None:
+        with pytest.raises(InvalidArgument):
+            cell.client.enqueue(cell.q, "x", **options)
+        return
+    enqueued = cell.client.enqueue(cell.q, "x", **options)
+    assert enqueued.outcome == cell.feature.replace_outcome
+    if enqueued.outcome == "inserted":
+        cell.client.cancel(enqueued.job_id)
+        return
+    if cell.feature.due(cell.now) > cell.now:
+        cell.expected.run_at = cell.feature.due(cell.now)
+    if options["dedup_mode"] == "replace":
+        cell.expected.enqueued_at = cell.now
+    if "depends_on" in options:
+        cell.expected.run_at = cell.now
+    record(cell, "replaced")
+    cell.expected.attempt = options.get("attempt", 0)
+
+
+@operation("purge", "purge_queue")
+def purge(cell):
+    assert cell.client.purge_queue(cell.q) >= 1
+    record(cell, "removed")
+
+
+@operation("drop", "drop_queue", running=False)
+@operation("drop running", "drop_queue", slow=True, running=True)
+def drop(cell, running):
+    if running:
+        cell.claim()
+    assert cell.client.drop_queue(cell.q, force=True) >= 1
+    cell.create_queues()
+    record(cell, "removed")
+
+
+def after_copy(cell):
+    cell.shard, cell.expected.copied = 1, True
+    assert cell.rows("select from pgq_sql.queues where queue = %s", cell.q)
+
+
+@operation("export and import", "import_jobs")
+@operation("import running", "import_jobs", slow=True, running=True)
+def export_and_import(cell, running=False):
+    if running:
+        cell.claim()
+        cell.expected.attempt -= 1
+        cell.expected.run_at = None
+    cell.shards.clients[1].import_jobs(cell.client.export_jobs(cell.queues))
+    cell.end_jobs()
+    cell.drop_queues(0)
+    after_copy(cell)
+
+
+@operation("import after purge", "import_jobs", slow=True)
+def import_after_purge(cell):
+    lines = list(cell.client.export_jobs(cell.queues))
+    for queue in (cell.side, cell.q):
+        cell.client.purge_queue(queue)
+    cell.client.import_jobs(lines)
+    cell.expected.copied = True
+    if cell.expected.run_at is None or cell.expected.run_at <= cell.now:
+        cell.expected.run_at = None
+
+
+@operation("move", "import_jobs", expired=True)
+@operation("move waiting", "import_jobs", slow=True, expired=False)
+def move(cell, expired):
+    if expired:
+        let_lease_expire(cell)
+    router.move(cell.shards.router, cell.queues, 1)
+    after_copy(cell)

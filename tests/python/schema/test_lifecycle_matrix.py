@@ -1,0 +1,152 @@
+"""Crosses every operation on a job with every feature of a job. See harness/lifecycle/."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from harness.lifecycle.cell import DAY, QUEUE, Cell, shards_with_clock
+from harness.lifecycle.features import FEATURES
+from harness.lifecycle.operations import OPERATIONS
+from pgq_sql import router
+from support.cluster import new_shard
+
+# The other volatile public functions, except those that an observer may call.
+OTHER_FUNCTIONS = {
+    "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox",
+    "repeat an operation for a tree or group": "cancel_tree pause_children resume_children"
+    " claim_group heartbeat_many",
+    "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
+    "change one field of a job": "reprioritize release_dedup_key",
+    "change no job": "alter_queue pause_queue resume_queue subscribe unsubscribe schedule"
+    " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
+    " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
+    " poll_queues wait_begin wait_end require_lease claim_delay_ms",
+}
+# These tables may have rows until the queue is dropped, and the next ones always. Every other table
+# must be empty when the jobs are gone.
+QUEUE_TABLES = {"lane", "mark", "queue_option", "group_cursor", "throttle"}
+PERMANENT_TABLES = {
+    "queue",
+    "access_grant",
+    "alembic_version",
+    "routine",
+    "queue_minute",
+    "moved_jobs",
+}
+TABLES = """
+    select c.relname from pg_class c
+    where c.relnamespace = 'pgq_sql'::regnamespace and c.relkind in ('r', 'p')
+      and not c.relispartition"""
+
+
+@pytest.fixture(scope="module")
+def shards(server, template):
+    with ExitStack() as stack:
+        dsns = [stack.enter_context(new_shard(server, template, n)) for n in range(2)]
+        opened = stack.enter_context(shards_with_clock(dsns))
+        opened.tables = {name for (name,) in opened.conns[0].execute(TABLES)} - PERMANENT_TABLES
+        yield opened
+
+
+@pytest.fixture(scope="module")
+def routed(shards, router_server):
+    with router_server.database() as name:
+        shards.router = router_server.dsn(name)
+        router.install(shards.router, shards.dsns[0])
+        router.add_shard(shards.router, shards.dsns[1])
+        yield
+
+
+def used_tables(shards, tables):
+    query = " union all ".join(
+        f"select '{name}' where exists (select from pgq_sql.{name})" for name in sorted(tables)
+    )
+    return [name for conn in shards.conns for (name,) in conn.execute(query)]
+
+
+def check_views(cell, expected):
+    job = cell.job() or cell.letter()
+    keeps = "keep_done" in cell.options | cell.settings and not expected.discarded
+    ended = {"done": keeps, "cancelled": keeps, "dead": True, "removed": False}
+    assert bool(job) == ended.get(expected.fate, True)
+    if job is None:
+        return
+    errors = cell.client.get_job_errors(job.job_id)
+    times = sorted(each.failed_at for each in errors if each.failed_at)
+    assert times == expected.failed_at
+    if job.queue == cell.letters:
+        assert job.enqueued_at == expected.fate_at
+        return
+    assert job.attempt == expected.attempt
+    assert job.enqueued_at == expected.enqueued_at
+    if not expected.live:
+        assert (job.state, job.ended_at) == (expected.fate, expected.fate_at)
+        return
+    assert (job.ended_at, job.lease_until, job.worker) == (None, None, None)
+    assert job.redrives == (
+        expected.fate == "redriven" and "dead_letter_queue" not in cell.settings
+    )
+    if expected.run_at is None:
+        assert job.enqueued_at <= job.run_at <= cell.now
+    else:
+        assert job.run_at == expected.run_at
+
+
+def cells():
+    for operation, row in OPERATIONS.items():
+        for feature in FEATURES:
+            marks = [pytest.mark.slow] * row.slow
+            yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
+
+
+@pytest.mark.parametrize(("operation", "feature"), list(cells()))
+def test_cell(request, shards, operation, feature):
+    if operation.needs_router:
+        request.getfixturevalue("routed")
+    cell = Cell(shards, feature, operation.job)
+    try:
+        cell.start()
+        operation.apply(cell)
+        check_views(cell, cell.expected)
+        feature.check(cell, cell.expected)
+        cell.end_jobs()
+        cell.advance(3 * DAY)
+        for client in shards.clients[: cell.shard + 1]:
+            client.sweep()
+        assert used_tables(shards, shards.tables - QUEUE_TABLES) == []
+        cell.drop_queues(cell.shard)
+        cell.client.sweep()
+        assert used_tables(shards, shards.tables) == []
+    except BaseException:
+        # The remains of this cell must not fail the next one.
+        for shard, conn in enumerate(shards.conns):
+            cell.drop_queues(shard)
+            for table in used_tables(shards, shards.tables):
+                conn.execute(f"delete from pgq_sql.{table}")
+        raise
+
+
+def test_every_function_that_can_change_a_job_is_an_operation(shards):
+    query = """
+        select i.name from pgq_sql._interface() i join pg_proc p on p.proname = i.name
+        where p.pronamespace = 'pgq_sql'::regnamespace and p.provolatile = 'v'
+          and not 'observer' = any (i.capabilities)"""
+    listed = {name for row in OPERATIONS.values() for name in row.functions}
+    listed |= {name for names in OTHER_FUNCTIONS.values() for name in names.split()}
+    assert {name for (name,) in shards.conns[0].execute(query)} == listed
+
+
+@pytest.mark.parametrize(("function", "kind"), [("enqueue", "job"), ("create_queue", "queue")])
+def test_every_argument_and_option_belongs_to_a_feature(shards, function, kind):
+    query = f"""
+        select unnest(p.proargnames[:p.pronargs] || pgq_sql._{kind}_option_names())
+        from pg_proc p where p.oid = 'pgq_sql.{function}'::regproc"""
+    used = {"queue", "options"} | ({"payload"} if kind == "job" else QUEUE.keys())
+    for feature in FEATURES.values():
+        arguments = getattr(feature, kind)
+        used |= {
+            *arguments,
+            *arguments.get("options", ()),
+            *(feature.links if kind == "job" else ()),
+        }
+    assert {name for (name,) in shards.conns[0].execute(query)} == used
