@@ -107,10 +107,11 @@ def matching(request: Request) -> Response:
         return _confirm(request, ids, given, url(request, "/jobs", **given), notes)
 
     count = _confirmed(request, "count")
-    # The range of the confirmed ids excludes newer jobs, and the jobs of other shards.
-    first_id = integer("first_id", request.state.form.get("first_id", "0"))
+    # The range of ids excludes newer jobs. On a router, those of earlier shards have lower ids.
+    is_router = client_of(request).is_router()
+    first_id = integer("first_id", request.state.form.get("first_id", "0")) if is_router else 0
     cursor = f"{max(first_id - 1, 0)}:{_confirmed(request, 'last_id')}"
-    for dry_run, verify in _passes(client_of(request).is_router()):
+    for dry_run, verify in _passes(is_router):
         with translated(), database_of(client_of(request)).borrow() as conn, conn.transaction():
             rows = select(request, columns, _CHANGE, conn, cursor=cursor, dry_run=dry_run, **values)
             outcomes = [row["outcome"] for row in rows]
