@@ -65,8 +65,9 @@ def count(cluster: Cluster, database: str) -> dict[str, int]:
     output = cluster.data / f"{database}.callgrind"
     options = "-q --tool=callgrind --dump-before=ReadyForQuery --combine-dumps=yes --dump-line=no"
     backend = [str(cluster.bindir / "postgres"), "--single", "-F", f"-D{cluster.data}", database]
+    command: list[str] = ["valgrind", *options.split(), f"--callgrind-out-file={output}", *backend]
     result = subprocess.run(
-        ["valgrind", *options.split(), f"--callgrind-out-file={output}", *backend],
+        command,
         input="\n".join(script) + "\n",
         cwd=cluster.data,
         capture_output=True,

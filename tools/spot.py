@@ -46,7 +46,7 @@ def rendered() -> str:
         rf"^(  \w+(?: constant)?) (?:{rows})( :=|;)", r"\1 record\2", sql, flags=re.MULTILINE
     )
     # pgspot cannot parse an assignment to a field of an argument. The expression is still checked.
-    sql = re.sub(r"\btarget\.\w+ :=", "target :=", sql)
+    sql = re.sub(r"\b(\w+)\.\w+ :=", r"\1 :=", sql)
     sql = re.sub(
         r"^(create (?:or replace )?(?:function|view)) (\w+)",
         rf"\1 {SCHEMA}.\2",
