@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
+from psycopg import sql
 from psycopg.rows import class_row
 from psycopg.types.json import Jsonb
 
@@ -34,7 +35,9 @@ def entries(conn: Connection) -> list[Entry]:
     if conn.execute("select to_regclass('unfinished_move')").fetchone() == (None,):
         conn.execute(_source("moves").encode())
     cursor = conn.cursor(row_factory=class_row(Entry))
-    return cursor.execute("select * from unfinished_move order by id for update").fetchall()
+    columns = sql.SQL(", ").join(sql.Identifier(one.name) for one in fields(Entry))
+    query = sql.SQL("select {} from unfinished_move order by id for update").format(columns)
+    return cursor.execute(query).fetchall()
 
 
 def begin(

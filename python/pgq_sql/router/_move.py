@@ -145,7 +145,7 @@ class _Cluster:
         with self.router() as router:
             router.add_notice_handler(lambda n: self.warn(f"{n.message_primary}. {n.message_hint}"))
             if _checks_topics(router):
-                router.execute("select _share_patterns(%s::integer, true)", [shard])
+                router.execute("select _share_patterns(%s::integer)", [shard])
 
     def unfinished(self) -> list[_journal.Entry]:
         with self.router() as router:

@@ -50,7 +50,8 @@ class MoveShard:
 
     def lock(self, ids: list[int]) -> tuple[int, int]:
         """Lock the schedules and unfinished jobs. Return the number of jobs and the highest id."""
-        ((jobs, last_job_id),) = self.conn.execute("select * from _lock_for_move(%s)", [ids])
+        call = "select jobs, last_job_id from _lock_for_move(%s)"
+        ((jobs, last_job_id),) = self.conn.execute(call, [ids])
         return jobs, last_job_id
 
     def export_schedules(self, queues: list[str]) -> Schedules:
@@ -63,7 +64,7 @@ class MoveShard:
 
     def delete(self, ids: list[int], last_job_id: int, new_shard: int | None) -> tuple[int, int]:
         """Drop the queues. Return the numbers of deleted jobs and of later ones, which are dead."""
-        call = "select * from _delete_moved_queues(%s, %s, %s)"
+        call = "select deleted, kept from _delete_moved_queues(%s, %s, %s)"
         ((deleted, kept),) = self.conn.execute(call, [ids, last_job_id, new_shard])
         return deleted, kept
 

@@ -2,7 +2,6 @@
 
 import pytest
 from psycopg.conninfo import make_conninfo
-from psycopg.errors import ConnectionFailure
 
 from pgq_sql import Client, InvalidState, QueueNotFound, router
 from pgq_sql._schema._install import migrate
@@ -62,9 +61,7 @@ def test_shards_follow_a_move(cluster, front):
 def test_missed_changes_are_reported_and_repaired(cluster, front):
     front.subscribe(pattern="t", queue="b")
     with cluster.down(2):
-        with pytest.raises(ConnectionFailure):
-            front.subscribe(pattern="new", queue="b")
-        assert front.test_routing("new") == []
+        assert front.subscribe(pattern="new", queue="b")
         assert not front.subscribe(pattern="t", queue="b")
         assert front.unsubscribe("t", "b")
     assert outdated(front) == ["shard 2"]

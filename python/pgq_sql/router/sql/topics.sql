@@ -12,9 +12,9 @@ begin
 end
 $$;
 
--- _share_patterns: copies the patterns of a shard to the others. With `optional`, a shard that is
--- down causes a warning.
-create or replace function _share_patterns(origin integer, optional boolean)
+-- _share_patterns: copies the patterns of a shard to the others. A shard that is down causes a
+-- warning.
+create or replace function _share_patterns(origin integer)
 returns void
 language plpgsql
 set search_path from current
@@ -31,9 +31,6 @@ begin
       when undefined_function then
         continue;
       when connection_failure then
-        if not optional then
-          raise;
-        end if;
         raise warning 'shard % did not receive the subscriptions of shard %', other, origin
           using detail = sqlerrm, hint = 'When both are reachable, run pgq router upgrade.';
     end;
@@ -48,7 +45,7 @@ language plpgsql
 set search_path from current
 as $$
 begin
-  perform _share_patterns(s.number, true) from shard s order by s.number;
+  perform _share_patterns(s.number) from shard s order by s.number;
 end
 $$;
 

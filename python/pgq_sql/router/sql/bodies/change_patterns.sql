@@ -1,4 +1,4 @@
--- The other shards must forget the patterns that the call removes.
+-- The other shards must learn of the patterns that the call adds or removes.
 declare
   target integer;
   patterns text[];
@@ -9,7 +9,7 @@ begin
   patterns := _patterns_on(target);
   select r.value into result from _on_{name}(target, false{arguments}) r;
   if patterns <> _patterns_on(target) then
-    perform _share_patterns(target, optional => true);
+    perform _share_patterns(target);
   end if;
   return result.value;
 end
