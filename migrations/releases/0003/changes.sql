@@ -8711,9 +8711,9 @@ comment on column moved_jobs.moved_at is 'Database time of the move.';
 comment on column moved_jobs.shard is 'Number of the shard that received the jobs.';
 
 create or replace view remote_subscriptions as
-select s.pattern, _remote_shard(s.queue_id) as shard
+select s.pattern, (-1 - s.queue_id)::integer as shard
 from subscription s
-where _remote_shard(s.queue_id) is not null;
+where s.queue_id < 0;
 
 comment on column remote_subscriptions.pattern is 'Topic pattern.';
 

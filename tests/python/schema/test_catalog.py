@@ -239,3 +239,16 @@ def test_capability_grants_exactly_its_objects(capability, as_role, conn):
     ).fetchall()
     assert granted
     assert reachable == granted
+
+
+def test_each_capability_can_query_its_views(conn, as_role):
+    """A view runs its functions with the privileges of the reader."""
+    granted = conn.execute(
+        "select capability, array_agg(name) from pgq_sql._capabilities()"
+        " where kind = 'view' group by 1"
+    ).fetchall()
+    assert granted
+    for capability, views in granted:
+        reader = as_role(capability)
+        for view in views:
+            assert reader.execute(f"table pgq_sql.{view}").fetchall() == []

@@ -99,6 +99,7 @@ def cells():
             yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
 
 
+@pytest.mark.one_version
 @pytest.mark.parametrize(("operation", "feature"), list(cells()))
 def test_cell(request, shards, operation, feature):
     if operation.needs_router:
