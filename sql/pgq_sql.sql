@@ -1961,6 +1961,21 @@ return case when dedup_key is not null or awaited
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
+-- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
+-- has no lease.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are fields of the record. _export_records writes -infinity. Releases 0001
+--         and 0002 mark only the leases whose end they have overwritten; see _lease_end.
+create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
+returns boolean
+language sql
+immutable
+return lease_until in ('-infinity', enqueued_at);
+
+comment on function _expired_at_export is 'Private: returns whether an export marks a job''s lease as expired, or null if the job has no lease.';
+
 -- _expiry_error: returns the error text of an attempt whose lease expired.
 --
 -- Locks:  none.
@@ -5260,34 +5275,50 @@ $$;
 
 comment on function _utc_offset_change is 'Private: returns the time at which a time zone changes its UTC offset. There must be a change in (since, until].';
 
--- _job_of_dead: converts a row of dead_job to a row of job, by column name.
+-- _job_of_dead: converts a row of dead_job to a row of job.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The JSON columns are not converted, because they may be too large to nest.
-create or replace function _job_of_dead(dead dead_job)
-returns job
+-- Notes:  A redrive calls this for each job, so it avoids a conversion through JSON.
+create or replace function _job_of_dead(dead dead_job, out j job)
 language plpgsql
-stable
+immutable
 set search_path from current
-set extra_float_digits = 1
 as $$
-declare
-  converted job;
 begin
-  converted.lane_id := _lane_id(dead.queue_id, dead.priority);
-  converted.last_error := dead.error;
-  converted.headers := dead.headers;
-  converted.progress := dead.progress;
-  converted.payload := dead.payload;
-  dead.headers := null;
-  dead.progress := null;
-  dead.payload := null;
-  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(dead)));
+  j.lane_id := _lane_id(dead.queue_id, dead.priority);
+  j.last_error := dead.error;
+  j.id := dead.id;
+  j.run_at := dead.run_at;
+  j.enqueued_at := dead.enqueued_at;
+  j.settings := dead.settings;
+  j.token := dead.token;
+  j.attempt := dead.attempt;
+  j.worker := dead.worker;
+  j.expires_at := dead.expires_at;
+  j.expires_in := dead.expires_in;
+  j.keep_done := dead.keep_done;
+  j.redrives := dead.redrives;
+  j.dedup_key := dead.dedup_key;
+  j.group_key := dead.group_key;
+  j.linked := dead.linked;
+  j.parent_id := dead.parent_id;
+  j.tree_id := dead.tree_id;
+  j.on_dead := dead.on_dead;
+  j.progress := dead.progress;
+  j.max_attempts := dead.max_attempts;
+  j.visibility_timeout := dead.visibility_timeout;
+  j.retry_backoff := dead.retry_backoff;
+  j.retry_factor := dead.retry_factor;
+  j.retry_delay := dead.retry_delay;
+  j.retry_max_delay := dead.retry_max_delay;
+  j.retry_jitter := dead.retry_jitter;
+  j.headers := dead.headers;
+  j.payload := dead.payload;
 end
 $$;
 
-comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job, by column name.';
+comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
 
 -- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
 --
@@ -5368,7 +5399,7 @@ begin
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;
-      if stored.lease_until <= stored.enqueued_at then
+      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
         stored.lease_until := _now();
       else
         stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
@@ -10860,8 +10891,6 @@ comment on function heartbeat is
 -- Locks:  the job rows, in id order.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
 -- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
---         The lease is compared with _now(), which is read again if the row has changed meanwhile.
---         _lock_limit_usage relies on this.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -10924,7 +10953,7 @@ begin
         progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
     where j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > _now()
+      and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until
   )
@@ -18539,7 +18568,7 @@ begin
   for used in
     select _lane_id((queue_ids -> r.settings)::bigint, r.priority) as id,
       count(r.group_key) > 0 as ordered, bool_or(r.linked) is true as linked,
-      count(*) filter (where r.lease_until > r.enqueued_at) as leases
+      count(*) filter (where not _expired_at_export(r.lease_until, r.enqueued_at)) as leases
     from import_line l, jsonb_to_record(l.fields) r (
       settings text, priority integer, group_key text, linked boolean, lease_until timestamptz,
       enqueued_at timestamptz)
@@ -18772,8 +18801,10 @@ comment on function _record_fields is 'Private: returns the known and the requir
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A record describes a stored job if the queue, the id and enqueued_at are equal. A live
---         record is imported nevertheless if that job has never been claimed or has been cancelled.
+-- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
+--         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
+--         in an export of their copies they can have each other's ids. A live record is imported
+--         nevertheless if the stored job has never been claimed or has been cancelled.
 --         A job that has ended without a row is recognized by the dedup window that it has left, or
 --         by the external id of its successor.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -18797,17 +18828,24 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.token > 0 from job j where j.id = l.id
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        from job j
+        where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, true from dead_job d where d.id = l.id
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        from dead_job d
+        where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
         from (table done_job union all table done_job_legacy) d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and s.settings = (l.fields ->> 'settings')::bigint
+        and s.payload = l.fields -> 'payload'
+        and s.headers is not distinct from l.fields -> 'headers'
         and (s.ran or l.type <> 'job'))
     union
     select r.job_id
@@ -22101,9 +22139,9 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. The row of an expired
---         lease is rewritten unchanged before its capacity is reused. A heartbeat that read the row
---         before the lease expired must then check it again, and cannot renew it.
+--         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
+--         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
+--         lease, whatever time it has read. The attempt's deadline is copied to the new token.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -22119,7 +22157,6 @@ as $$
 declare
   clock timestamptz;
   state throttle;
-  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -22145,17 +22182,25 @@ begin
   end if;
 
   -- test point: limit usage read
-  with rewritten as (
+  with revoked as (
     update job j
-    set lease_until = j.lease_until
+    set token = j.token + 1
     where j.id = any (array(
       select x.id
       from job x
-      where x.id = any (state.job_ids) and x.lease_until <= clock
+      where x.id = any (state.job_ids)
+        and x.lease_until <= clock
+        and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id
+    returning j.id, j.token
   )
-  select array_agg(w.id order by w.id) into expired from rewritten w;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
+  from revoked v
+  cross join lateral (
+    select * from run_limit l where l.job_id = v.id and l.token = v.token - 1 offset 0
+  ) d
+  on conflict do nothing;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
@@ -22163,8 +22208,7 @@ begin
     select from job j
     where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running
-  where expired[width_bucket(r.id, expired)] is distinct from r.id;
+  ) running;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted

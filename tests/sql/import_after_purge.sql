@@ -3,15 +3,15 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(10);
+select plan(12);
 
-create temp table exported (line text);
+create temp table exported (line text, number serial);
 create function pg_temp.export() returns void language sql as $$
   delete from exported;
   insert into exported select export_jobs('{q}');
 $$;
 create function pg_temp.import() returns jsonb language sql as $$
-  select jsonb_object_agg(item, count) from import_jobs(array(table exported))
+  select jsonb_object_agg(item, count) from import_jobs(array(select line from exported order by number))
 $$;
 create function pg_temp.put(name text, dedup_for interval default null) returns bigint
 language sql as $$
@@ -64,6 +64,22 @@ select pg_temp.take(), pg_temp.export(), purge_queue('q'), pg_temp.import();
 select is(pg_temp.states(), 'root:dead leaf:dead child:running parent:waiting child:ready',
   'a tree is skipped or imported as a whole');
 select is(state, 'running', 'the stored job keeps its id') from get_job_by_external_id('q', 'child');
+
+-- The jobs of a batch have the same enqueued_at, and another database numbers them anew.
+select pg_temp.reset();
+select enqueue_many('q', '{1,2}'), pop('q'), pg_temp.export();
+update exported
+set line = jsonb_set(line::jsonb, '{id}', to_jsonb((line::jsonb ->> 'id')::bigint - 1))
+where line::jsonb ->> 'type' = 'job';
+update exported set line = line::jsonb || '{"id": 1}' where line::jsonb ->> 'type' = 'done_job';
+select is(pg_temp.import() -> 'job', '1', 'a job is not mistaken for another one of its batch');
+
+select pg_temp.reset();
+select dead_letter_job(job_id) from enqueue('q', '"typo"');
+select pg_temp.export();
+update exported set line = replace(line, '"typo"', '"edited"');
+select pg_temp.import();
+select is(pg_temp.states(), 'typo:dead edited:dead', 'an edited job is imported');
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(22);
+select plan(24);
 
 -- A restored job has not started.
 select create_queue(p, policy => p, keep_done => '1 day') from unnest('{short,stately}'::text[]) p;
@@ -112,6 +112,30 @@ select is_empty(
   $$ select _queue_of(lane_id) from group_cursor union select queue_id from passed_over
     except select id from queue where current $$,
   'a sweep deletes the late rows of a dropped queue');
+
+-- A column that is added to job and dead_job must be added to _job_of_dead too.
+create temp view filled as
+select jsonb_populate_record(null::dead_job, jsonb_object_agg(attname, case atttypid::regtype::text
+  when 'timestamp with time zone' then (now() + attnum * interval '1 s')::text
+  when 'numrange' then '[0,1]' when 'boolean' then 'true' else attnum::text end)) as dead
+from pg_attribute
+where attrelid = 'dead_job'::regclass and attnum > 0 and not attisdropped;
+select is_empty($$
+  select key from filled, jsonb_each(to_jsonb(dead)) d
+  join jsonb_each(to_jsonb(_job_of_dead(dead))) j using (key)
+  where j.value <> d.value or d.value = 'null' $$, 'a dead job keeps each column that a job has');
+
+-- Release 0002 overwrites the end of an expired lease under max_running.
+select create_queue('old');
+select enqueue('old'), pg_temp.take('old');
+update job set lease_until = enqueued_at where _queue_of(lane_id) = (_find_queue('old')).id;
+select is(count, 0::bigint, 'such a lease in its export is not released')
+from import_jobs(array(
+  select case when line::jsonb ->> 'type' = 'job'
+    then (line::jsonb || jsonb_build_object('lease_until', line::jsonb -> 'enqueued_at', 'queue', 'older'))::text
+    else replace(line, '"old"', '"older"') end
+  from export_jobs('{old}') line))
+where item = 'released_job';
 
 select * from finish();
 rollback;

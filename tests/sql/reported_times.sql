@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(10);
+select plan(14);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -48,6 +48,21 @@ select pg_temp.settle('retry', 'f', $$, delay => '100 s'$$), pg_temp.second(400)
 select is(run_at - now(), '300 s', 'a retry in a group is due after its delay') from claim('g', 'w');
 select pg_temp.settle('ack', 'f');
 select is(run_at - now(), '300 s', 'the history has the same time') from done_jobs;
+
+-- The clock is set back after a claim has reused the capacity of an expired lease.
+select create_queue('back', max_running => 1, options => '{"max_run_time": "10 s"}');
+select enqueue('back', '"g"'), enqueue('back', '"h"');
+create temp table first_lease as select * from claim('back', 'w');
+select pg_temp.second(420), pg_temp.skip_maintenance('back');
+select is(pg_temp.take('back'), 'h', 'the next job starts');
+select pg_temp.second(405);
+select is(h.outcome, 'lost', 'the first lease cannot be renewed')
+from first_lease l, heartbeat(l.job_id, l.token) h;
+select pg_temp.second(425), pg_temp.swept();
+select is(failed_at - now(), '410 s', 'it has ended at its deadline')
+from job_errors where job_id = pg_temp.id('g');
+select is(last_error, 'max_run_time of 10 s exceeded', 'which is the reason for its failure')
+from jobs where payload = '"g"';
 
 select * from finish();
 rollback;

@@ -1744,6 +1744,14 @@ $$;
 
 comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
+create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
+returns boolean
+language sql
+immutable
+return lease_until in ('-infinity', enqueued_at);
+
+comment on function _expired_at_export is 'Private: returns whether an export marks a job''s lease as expired, or null if the job has no lease.';
+
 create or replace function _expires_for(queue_id bigint, lane_id bigint)
 returns boolean
 language plpgsql
@@ -2388,7 +2396,7 @@ begin
   for used in
     select _lane_id((queue_ids -> r.settings)::bigint, r.priority) as id,
       count(r.group_key) > 0 as ordered, bool_or(r.linked) is true as linked,
-      count(*) filter (where r.lease_until > r.enqueued_at) as leases
+      count(*) filter (where not _expired_at_export(r.lease_until, r.enqueued_at)) as leases
     from import_line l, jsonb_to_record(l.fields) r (
       settings text, priority integer, group_key text, linked boolean, lease_until timestamptz,
       enqueued_at timestamptz)
@@ -3017,29 +3025,45 @@ $$;
 
 comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
 
-create or replace function _job_of_dead(dead dead_job)
-returns job
+create or replace function _job_of_dead(dead dead_job, out j job)
 language plpgsql
-stable
+immutable
 set search_path from current
-set extra_float_digits = 1
 as $$
-declare
-  converted job;
 begin
-  converted.lane_id := _lane_id(dead.queue_id, dead.priority);
-  converted.last_error := dead.error;
-  converted.headers := dead.headers;
-  converted.progress := dead.progress;
-  converted.payload := dead.payload;
-  dead.headers := null;
-  dead.progress := null;
-  dead.payload := null;
-  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(dead)));
+  j.lane_id := _lane_id(dead.queue_id, dead.priority);
+  j.last_error := dead.error;
+  j.id := dead.id;
+  j.run_at := dead.run_at;
+  j.enqueued_at := dead.enqueued_at;
+  j.settings := dead.settings;
+  j.token := dead.token;
+  j.attempt := dead.attempt;
+  j.worker := dead.worker;
+  j.expires_at := dead.expires_at;
+  j.expires_in := dead.expires_in;
+  j.keep_done := dead.keep_done;
+  j.redrives := dead.redrives;
+  j.dedup_key := dead.dedup_key;
+  j.group_key := dead.group_key;
+  j.linked := dead.linked;
+  j.parent_id := dead.parent_id;
+  j.tree_id := dead.tree_id;
+  j.on_dead := dead.on_dead;
+  j.progress := dead.progress;
+  j.max_attempts := dead.max_attempts;
+  j.visibility_timeout := dead.visibility_timeout;
+  j.retry_backoff := dead.retry_backoff;
+  j.retry_factor := dead.retry_factor;
+  j.retry_delay := dead.retry_delay;
+  j.retry_max_delay := dead.retry_max_delay;
+  j.retry_jitter := dead.retry_jitter;
+  j.headers := dead.headers;
+  j.payload := dead.payload;
 end
 $$;
 
-comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job, by column name.';
+comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
 
 create or replace function _job_of_done(ended done_job)
 returns job
@@ -3218,7 +3242,6 @@ as $$
 declare
   clock timestamptz;
   state throttle;
-  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -3244,17 +3267,25 @@ begin
   end if;
 
   -- test point: limit usage read
-  with rewritten as (
+  with revoked as (
     update job j
-    set lease_until = j.lease_until
+    set token = j.token + 1
     where j.id = any (array(
       select x.id
       from job x
-      where x.id = any (state.job_ids) and x.lease_until <= clock
+      where x.id = any (state.job_ids)
+        and x.lease_until <= clock
+        and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id
+    returning j.id, j.token
   )
-  select array_agg(w.id order by w.id) into expired from rewritten w;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
+  from revoked v
+  cross join lateral (
+    select * from run_limit l where l.job_id = v.id and l.token = v.token - 1 offset 0
+  ) d
+  on conflict do nothing;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
@@ -3262,8 +3293,7 @@ begin
     select from job j
     where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running
-  where expired[width_bucket(r.id, expired)] is distinct from r.id;
+  ) running;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted
@@ -4359,7 +4389,7 @@ begin
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;
-      if stored.lease_until <= stored.enqueued_at then
+      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
         stored.lease_until := _now();
       else
         stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
@@ -5454,17 +5484,24 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.token > 0 from job j where j.id = l.id
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        from job j
+        where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, true from dead_job d where d.id = l.id
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        from dead_job d
+        where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
         from (table done_job union all table done_job_legacy) d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and s.settings = (l.fields ->> 'settings')::bigint
+        and s.payload = l.fields -> 'payload'
+        and s.headers is not distinct from l.fields -> 'headers'
         and (s.ran or l.type <> 'job'))
     union
     select r.job_id
@@ -7581,88 +7618,6 @@ $$;
 comment on function get_progress is
   'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
   'attempt. Returns null if there is none or the job does not exist.';
-
-create or replace function heartbeat_many(
-  job_ids bigint[],
-  tokens bigint[],
-  extends interval[] default null,
-  progresses jsonb[] default null
-)
-returns table (
-  ordinal bigint,
-  job_id bigint,
-  outcome text,
-  lease_until timestamptz,
-  observed_at timestamptz
-)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  batch record;
-  last integer;
-  done bigint[];
-  deadlines timestamptz[];
-  too_large bigint[];
-begin
-  perform _check_settle_arrays(
-    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
-    '{extends,progresses}');
-  perform _check_lease('extend', e) from unnest(extends) e;
-  too_large := array(
-    select u.id from unnest(job_ids, progresses) u (id, progress)
-    where octet_length(u.progress::text) > 65536);
-  batch := _sort_batch(job_ids);
-  if batch.slice is not null then
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(job_ids) by batch.slice loop
-      last := i + batch.slice - 1;
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
-      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
-    end loop;
-    return;
-  end if;
-
-  with updated as (
-    update job j
-    set lease_until = least(
-        clock + coalesce(
-          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
-          j.visibility_timeout,
-          (select q.visibility_timeout from queue q where q.version = j.settings)),
-        (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
-      progress = coalesce(
-        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > _now()
-      and j.id <> all (too_large)
-    returning j.id, j.lease_until
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
-  into done, deadlines
-  from updated u;
-
-  return query
-  select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
-      when u.job_id = any (too_large) then 'progress too large'
-      else _lost_or_gone(u.job_id) end,
-    case when done[width_bucket(u.job_id, done)] = u.job_id
-      then deadlines[width_bucket(u.job_id, done)] end,
-    clock
-  from unnest(job_ids) with ordinality u(job_id, ordinal);
-end
-$$;
 
 comment on function import_jobs is
   'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '

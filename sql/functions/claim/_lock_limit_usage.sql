@@ -5,9 +5,9 @@
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. The row of an expired
---         lease is rewritten unchanged before its capacity is reused. A heartbeat that read the row
---         before the lease expired must then check it again, and cannot renew it.
+--         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
+--         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
+--         lease, whatever time it has read. The attempt's deadline is copied to the new token.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -23,7 +23,6 @@ as $$
 declare
   clock timestamptz;
   state throttle;
-  expired bigint[];
 begin
   if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
     return null;
@@ -49,17 +48,25 @@ begin
   end if;
 
   -- test point: limit usage read
-  with rewritten as (
+  with revoked as (
     update job j
-    set lease_until = j.lease_until
+    set token = j.token + 1
     where j.id = any (array(
       select x.id
       from job x
-      where x.id = any (state.job_ids) and x.lease_until <= clock
+      where x.id = any (state.job_ids)
+        and x.lease_until <= clock
+        and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id
+    returning j.id, j.token
   )
-  select array_agg(w.id order by w.id) into expired from rewritten w;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
+  from revoked v
+  cross join lateral (
+    select * from run_limit l where l.job_id = v.id and l.token = v.token - 1 offset 0
+  ) d
+  on conflict do nothing;
   select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
   into state.job_ids, state.tokens
   from unnest(state.job_ids, state.tokens) r (id, token)
@@ -67,8 +74,7 @@ begin
     select from job j
     where j.id = r.id and j.token = r.token and j.lease_until is not null
     offset 0
-  ) running
-  where expired[width_bucket(r.id, expired)] is distinct from r.id;
+  ) running;
 
   select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
   into state.counted_until, state.counted

@@ -49,7 +49,7 @@ begin
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;
-      if stored.lease_until <= stored.enqueued_at then
+      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
         stored.lease_until := _now();
       else
         stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);

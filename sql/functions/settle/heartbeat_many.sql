@@ -3,8 +3,6 @@
 -- Locks:  the job rows, in id order.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
 -- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
---         The lease is compared with _now(), which is read again if the row has changed meanwhile.
---         _lock_limit_usage relies on this.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -67,7 +65,7 @@ begin
         progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
     where j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > _now()
+      and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until
   )

@@ -25,7 +25,7 @@ begin
   for used in
     select _lane_id((queue_ids -> r.settings)::bigint, r.priority) as id,
       count(r.group_key) > 0 as ordered, bool_or(r.linked) is true as linked,
-      count(*) filter (where r.lease_until > r.enqueued_at) as leases
+      count(*) filter (where not _expired_at_export(r.lease_until, r.enqueued_at)) as leases
     from import_line l, jsonb_to_record(l.fields) r (
       settings text, priority integer, group_key text, linked boolean, lease_until timestamptz,
       enqueued_at timestamptz)

@@ -3,8 +3,10 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A record describes a stored job if the queue, the id and enqueued_at are equal. A live
---         record is imported nevertheless if that job has never been claimed or has been cancelled.
+-- Notes:  A record describes a stored job if the queue, id, enqueued_at, settings, payload and
+--         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
+--         in an export of their copies they can have each other's ids. A live record is imported
+--         nevertheless if the stored job has never been claimed or has been cancelled.
 --         A job that has ended without a row is recognized by the dedup window that it has left, or
 --         by the external id of its successor.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
@@ -28,17 +30,24 @@ begin
     where l.id is not null and exists (
       select
       from (
-        select _queue_of(j.lane_id), j.enqueued_at, j.token > 0 from job j where j.id = l.id
+        select _queue_of(j.lane_id), j.enqueued_at, j.settings, j.payload, j.headers, j.token > 0
+        from job j
+        where j.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, true from dead_job d where d.id = l.id
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, true
+        from dead_job d
+        where d.id = l.id
         union all
-        select d.queue_id, d.enqueued_at, d.outcome = 'acked'
+        select d.queue_id, d.enqueued_at, d.settings, d.payload, d.headers, d.outcome = 'acked'
         from (table done_job union all table done_job_legacy) d
         where d.id = l.id and d.keep_until > _now()
         offset 0
-      ) s (queue_id, enqueued_at, ran)
+      ) s (queue_id, enqueued_at, settings, payload, headers, ran)
       where s.queue_id = q.id
         and s.enqueued_at = (l.fields ->> 'enqueued_at')::timestamptz
+        and s.settings = (l.fields ->> 'settings')::bigint
+        and s.payload = l.fields -> 'payload'
+        and s.headers is not distinct from l.fields -> 'headers'
         and (s.ran or l.type <> 'job'))
     union
     select r.job_id

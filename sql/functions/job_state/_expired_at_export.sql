@@ -1,0 +1,12 @@
+-- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
+-- has no lease.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are fields of the record. _export_records writes -infinity. Releases 0001
+--         and 0002 mark only the leases whose end they have overwritten; see _lease_end.
+create or replace function _expired_at_export(lease_until timestamptz, enqueued_at timestamptz)
+returns boolean
+language sql
+immutable
+return lease_until in ('-infinity', enqueued_at);
