@@ -17882,7 +17882,8 @@ comment on function _repair is 'Private: restores the privileges and records tha
 --         Partitions and children have the class of their parent. A test fails for a relation that
 --         is missing here.
 --         lane is logged because only create_queue adds the lane of priority 0, and a lane without
---         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged job id.
+--         jobs is valid. _begin_sweep clears schedule.last_job_id, the only logged id of a job
+--         on this shard.
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql

@@ -21,6 +21,8 @@ VALID = {
     "queues": "'{q}'",
     "lines": "'{}'",
     "pattern": "'#'",
+    "patterns": "'{a.b}'",
+    "shard": "1",
     "topic": "'a.b'",
     "name": "'s'",
     "application": "'a'",

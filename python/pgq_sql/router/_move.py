@@ -16,6 +16,7 @@ from datetime import timedelta
 
 import psycopg
 
+from .._controls import escape_message
 from .._db._conninfo import Connection
 from .._schema._install import SCHEMA
 from ..client import Client
@@ -30,6 +31,7 @@ from ._move_shard_0002 import MoveShard0002
 TIMEOUT = timedelta(minutes=1)
 
 log = logging.getLogger("pgq_sql.router")
+log.addFilter(escape_message)
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,6 +34,8 @@ def test_logged_tables_have_no_other_column_that_could_name_a_job(conn):
     )
     assert {name for (name,) in columns} == {
         "lane.id",
+        # These jobs are on another shard, so a crash of this one does not end them.
+        *("moved_jobs.first_id", "moved_jobs.last_id", "moved_jobs.job_ids"),
         "queue.id",
         "queue.dead_letter_queue_id",
         "schedule.last_job_id",  # cleared by _forget_lost_jobs

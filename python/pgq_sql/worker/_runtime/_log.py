@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import logging
-from contextlib import suppress
 from types import TracebackType
 from typing import TypeAlias
 
-from ..._controls import escaped
+from ..._controls import escape_message, escaped
 from ..._task_names import shown_task
 from ...models import Job
 from ._encoded import decoded
@@ -20,15 +19,9 @@ _EXC_TEXT = "pgq_sql_exc_text"
 
 
 def _escape_controls(record: logging.LogRecord) -> bool:
-    # Leave a formatting error to the log handler: raised here, it would reach the caller.
-    with suppress(Exception):
-        message = record.getMessage()
-        # Change the record only if necessary: error trackers group records by their template.
-        if (safe := escaped(message)) != message:
-            record.msg, record.args = safe, ()
     # A formatter prints `exc_text` in place of `exc_info`, but `extra` cannot set that attribute.
     record.exc_text = vars(record).pop(_EXC_TEXT, record.exc_text)
-    return True
+    return escape_message(record)
 
 
 # A logger does not inherit the filters of its parent.
