@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Any
 
 import psycopg
@@ -177,9 +178,19 @@ def apply(
     else:
         reject_unknown(found, schema)
         steps = changes(found, choose(found))
-    for statement in (*steps, *configure(storage, choose(found)), *postlude()):
+    for statement in _compose(run, chain(steps, configure(storage, choose(found)), postlude())):
         run(statement)
     return Change(found, choose(found))
+
+
+def _compose(run: Run, statements: Iterable[str]) -> list[str]:
+    """Collect the statements with the idle timeout off. The migration has locked no table yet."""
+    setting = "idle_in_transaction_session_timeout"
+    timeout = run(f"select current_setting('{setting}')").fetchone()[0]
+    run(f"set local {setting} = 0")
+    composed = list(statements)
+    run(f"set local {setting} = '{timeout}'")
+    return composed
 
 
 def migrate(

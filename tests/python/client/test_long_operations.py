@@ -45,3 +45,17 @@ def test_migration_keeps_only_the_idle_timeout(limited, monkeypatch):
     monkeypatch.setattr(_install, "apply", apply)
     _install.migrate(limited, schema="other")
     assert seen == [("idle_in_transaction_session_timeout",)]
+
+
+def test_migration_composes_its_script_without_the_idle_timeout(limited, monkeypatch):
+    show = "show idle_in_transaction_session_timeout"
+    seen = []
+
+    def changes(*_):
+        seen.append(conn.execute(show).fetchone())
+        yield from ()
+
+    monkeypatch.setattr(_install, "changes", changes)
+    with _install.connect(limited) as conn:
+        _install.apply(conn.execute, "pgq_sql", lambda found: found)
+        assert [*seen, conn.execute(show).fetchone()] == [("0",), ("1h",)]
