@@ -176,7 +176,9 @@ class _Cluster:
         if kept:
             self.warn(
                 f"jobs were added on shard {other} after the move was interrupted ({kept}). They"
-                ' remain there as dead jobs with the reason "queue dropped".'
+                ' remain there as dead jobs with the reason "queue dropped". Those of schedules,'
+                " and those published through the router, can be duplicates of jobs on shard"
+                f" {home}, so check them before you redrive them."
             )
         return RecoveredMove(entry.queues, home, entry.routed, kept)
 
@@ -256,8 +258,15 @@ class _Move:
             with cluster.router() as router:
                 shards = source, self.target
                 self.entry_id = _journal.begin(router, self.queues, paused, shards, ids)
-            unchecked = old.subscriptions(self.queues) and not _checks_topics(guard)
-        if unchecked:
+            patterns = sorted({pattern for pattern, _ in old.subscriptions(self.queues)})
+        if patterns and _checks_topics(guard):
+            cluster.warn(
+                f"subscribers of these patterns move to shard {self.target}: {', '.join(patterns)}."
+                f" A publish of a matching topic will raise JQ004 on shard {source}, and also on"
+                f" shard {self.target} if the topic has subscribers elsewhere. In a handler's"
+                " job.transaction(), that fails the job. Publish these topics through the router."
+            )
+        elif patterns:
             cluster.warn(
                 f"a publish on shard {source} will miss the moved subscribers and raise no error."
                 " To get one, run `pgq migrate` on every shard, then `pgq router upgrade`."

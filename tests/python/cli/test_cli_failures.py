@@ -81,5 +81,8 @@ def test_errors_across_releases(empty_database):
     assert pgq_json(dsn, "stats")[0]["dead"] == 1
     assert "would be redriven" in pgq(dsn, "redrive", "-q", "mails", "--dry-run").out
     assert "pgq migrate" in pgq(dsn, "dead", "--by-error", fails=True).err
+    for release in ("0001", "0002"):
+        _install.migrate(dsn, to=release)
+        assert "job 77 does not exist" in pgq(dsn, "job", "77", fails=True).err
     _install.migrate(dsn)
     assert pgq(dsn, "job", "1").out.endswith("\nearlier error\n    boom\n")

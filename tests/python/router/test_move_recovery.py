@@ -7,6 +7,7 @@ from itertools import count
 
 import psycopg
 import pytest
+from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidState, JobMoved, ResultNotKept, router
 from pgq_sql._schema._install import migrate
@@ -121,9 +122,37 @@ def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster, older):
     warnings = []
     assert router.move(cluster.dsn, QUEUES, 2, warn=warnings.append)["job"] == 2
     assert (state(cluster, 1), state(cluster, 2)) == (([], [], [], [], ["3"]), COMPLETE)
-    assert ["dead jobs" in each for each in warnings] == [True]
+    assert ["dead jobs" in each and "can be duplicates" in each for each in warnings] == [True]
     router.move(cluster.dsn, QUEUES, 1)
     assert (state(cluster, 1)[:4], state(cluster, 2)) == (COMPLETE[:4], EMPTY)
+
+
+def test_doctor_advises_only_recovery_after_a_kill(cluster, router_server, server):
+    dsn = cluster.dsn
+    if router_server is server:
+        role, password = server.create_role()
+        router.grant(dsn, role, ["observer"], password=password)
+        dsn = make_conninfo(dsn, user=role, password=password)
+    fill(cluster)
+    with Client(cluster.dsn) as front:
+        front.enqueue("idle")
+        with psycopg.connect(cluster.shards[1]) as conn:
+            conn.execute(
+                """update pgq_sql.job
+                set run_at = run_at - %s, enqueued_at = enqueued_at - %s""",
+                [DAY, DAY],
+            )
+        assert "paused with jobs waiting" in {each.finding for each in front.doctor()}
+    with killed_at(deletion_on(cluster, 1)), pytest.raises(Killed):
+        router.move(cluster.dsn, QUEUES, 2)
+    with Client(dsn) as front:
+        found = {each.finding: each for each in front.doctor()}
+        assert not found.keys() & {"misplaced queue", "paused with jobs waiting"}
+        move = found["unfinished move"]
+        assert (move.severity, move.subject) == ("error", "idle, q")
+        assert "pgq router recover" in move.hint
+        router.recover(cluster.dsn)
+        assert "unfinished move" not in {each.finding for each in front.doctor()}
 
 
 def test_lost_connection_undoes_the_move_or_names_the_command(cluster, monkeypatch):
@@ -216,7 +245,9 @@ def test_wait_says_that_the_job_has_moved_and_split_workers_are_named(cluster):
             for worker, queues in {"both": ["q", "st*"], "one": ["q"], "other": ["stays"]}.items():
                 report = "select pgq_sql.report_worker(worker => %s, instance => %s, queues => %s)"
                 conn.execute(report, [worker, worker, queues])
-        (warning,) = pgq(cluster.dsn, "router", "move", "q", "2").err.splitlines()
+        topics, warning = pgq(cluster.dsn, "router", "move", "q", "2").err.splitlines()
+        assert all(part in topics for part in ("shard 2: t.", "JQ004"))
+        assert "has moved to shard 2" in pgq(cluster.dsn, "job", str(job_ids[1]), fails=True).err
         assert all(part in warning for part in ('"both"', "(q)", "(stays)"))
         for client, job_id in zip((front, old), job_ids, strict=True):
             with pytest.raises(JobMoved) as raised:

@@ -48,6 +48,11 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     found = ctx.client.get_job(job_id)
     errors, external_ids, reasons = compatibility.job_details(ctx.client, job_id)
     if found is None:
+        if (new_shard := compatibility.job_moved_to(ctx.client, job_id)) is not None:
+            raise JobNotFound(
+                f"job {job_id} has moved to shard {new_shard} and has a new id there",
+                hint="Find it by its external id, or with `pgq jobs`.",
+            )
         hint, shard = RETENTION_HINT, compatibility.shard_number(ctx.client)
         if errors:
             hint = f"It went to a dead-letter queue. See: pgq job {errors[0].job_id}"

@@ -44,6 +44,11 @@ def job_details(
     )
 
 
+def job_moved_to(client: Client, job_id: int) -> int | None:
+    """Return the shard to which a job has moved, if any."""
+    return _if_available(lambda: client.job_moved_to(job_id), None)
+
+
 def sweep_is_unfinished(client: Client, counts: dict[str, int], n: int) -> bool:
     """Return whether the sweep with these counts has left work. Releases before 0003 do not say."""
     if UNFINISHED in counts:

@@ -20,6 +20,10 @@ create table unfinished_move (
 -- A row makes a recovery delete queues, so default privileges must not let other roles write one.
 alter table unfinished_move enable row level security;
 
+-- doctor reads the table as its caller.
+create policy readable on unfinished_move for select using (true);
+grant select on unfinished_move to public;
+
 do $$
 begin
   execute format('alter table unfinished_move owner to %s',

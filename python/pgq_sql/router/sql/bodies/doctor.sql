@@ -2,7 +2,19 @@
 declare
   target record;
   reached integer[];
+  moving text[] := array[]::text[];
 begin
+  if to_regclass('unfinished_move') is not null then
+    moving := array(select unnest(m.queues) from unfinished_move m);
+    return query
+    select 'error', 'unfinished move', array_to_string(m.queues, ', '),
+      format('the move from shard %s to shard %s is running or was interrupted',
+        m.source, m.target),
+      'Unless the move is still running, run pgq router recover. Do not place, resume or drop '
+        'these queues yourself, because their jobs could run twice.'
+    from unfinished_move m
+    order by m.id;
+  end if;
   for target in select l.*, 'shard ' || l.shard as label from list_shards() l loop
     if not target.reachable then
       return query
@@ -14,6 +26,8 @@ begin
     return query
     select r.severity, r.finding, r.subject, concat(target.label, ': ', r.detail), r.hint
     from _on_doctor(target.shard, true) r
+    where r.finding <> 'paused with jobs waiting'
+      or r.subject not in (select format('queue "%s"', name) from unnest(moving) name)
     union all
     select 'warning', 'shard release', target.label,
       format('the shard has release %s and the router %s', target.schema_version, schema_version()),
@@ -24,7 +38,7 @@ begin
       format('it exists on %s but is routed to shard %s', target.label, _placed_on(q.queue)),
       'Run pgq router place, or drain the queue and drop it on that shard.'
     from _on_queues(target.shard, true) q
-    where _placed_on(q.queue) <> target.shard;
+    where _placed_on(q.queue) <> target.shard and q.queue <> all (moving);
   end loop;
   return query
   select 'warning', 'duplicate schedule', r.name,
