@@ -12,6 +12,7 @@ from django.db import connection, transaction
 from pgq_sql import AsyncClient, AsyncWorker, Worker
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_drain, drain
+from pgq_sql.worker._handlers import _django
 from support.drivers import django_on
 from support.proxied_worker import Work, both, running_worker
 from support.resources import WAIT_TIMEOUT
@@ -150,3 +151,18 @@ def test_tasks_of_the_other_kind_close_their_connections(client, orm):
     awaiting.enqueue()
     tasks.worker().run(until_idle=True)
     assert [one.closed for one in used] == [True, True]
+
+
+@pytest.mark.usefixtures("orm")
+def test_a_call_in_a_closed_loop_starts_no_work_when_it_is_collected(monkeypatch):
+    """Work submitted from the garbage collector can deadlock an executor."""
+    submitted = []
+    monkeypatch.setattr("asgiref.sync.sync_to_async", submitted.append)
+    call = _django.call_async(asyncio.sleep, 0)
+
+    async def start():
+        call.send(None)
+
+    asyncio.run(start())
+    call.close()
+    assert submitted == []

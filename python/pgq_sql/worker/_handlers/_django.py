@@ -6,9 +6,11 @@ not import Django, and does nothing unless the application has imported and conf
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import sys
 from collections.abc import Callable
+from contextlib import AsyncExitStack
 from typing import Any
 
 from .._runtime._log import log
@@ -39,12 +41,19 @@ async def call_async(
     # Django has imported asgiref. Without this context, all handlers would share one thread for
     # ORM calls, and one handler would close the connection that another is using.
     asgiref = sys.modules["asgiref.sync"]
+    loop = asyncio.get_running_loop()
     errors = []
-    async with asgiref.ThreadSensitiveContext():
+    async with AsyncExitStack() as stack:
+        await stack.enter_async_context(asgiref.ThreadSensitiveContext())
         try:
             result = function(*arguments)
             result = await result if inspect.isawaitable(result) else result
         except BaseException as error:
+            if loop.is_closed():
+                # The garbage collector is closing this coroutine, and may have interrupted a thread
+                # that holds the lock with which executors accept work. Skip all clean-up.
+                stack.pop_all()
+                raise
             # In a finally clause, asgiref would inspect the exception and extend its traceback.
             errors.append(error)
         returned()
