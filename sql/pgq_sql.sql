@@ -1840,6 +1840,20 @@ return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
 
 comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
 
+-- _max_bytes: returns the bytes of payloads and headers that settle_and_claim may still claim, or
+-- null if there is no limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value is a setting, because the arguments of claim and claim_group are released.
+create or replace function _max_bytes()
+returns bigint
+language sql
+volatile
+return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
+
+comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
+
 -- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
 -- that the next claim reaches further.
 --
@@ -19966,91 +19980,6 @@ $$;
 
 comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than keep_dead and returns their number.';
 
--- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _queue_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'warning', 'open producer', format('queue "%s"', q.name),
-    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
-    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
-  from (select distinct i.id from lane i) l
-  join queue q on q.id = _queue_of(l.id) and q.current
-  cross join _watermark(l.id) m
-  left join lateral (
-    select j.id from job j
-    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
-    limit 1
-  ) j on true
-  cross join lateral (
-    select array_to_string(array_agg(distinct k.pid), ', ') as pids
-    from pg_locks k
-    where k.locktype = 'advisory'
-      and k.objsubid = 1
-      and k.mode = 'ShareLock'
-      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
-      and k.database = (select d.oid from pg_database d where d.datname = current_database())
-  ) p
-  where m.tail < least(m.head, clock - interval '1 minute')
-    and j.id is null
-    and p.pids is not null;
-
-  return query
-  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
-    format('a lease expired at %s', x.lease_until),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
-  from queue q
-  cross join lateral (
-    select min(y.lease_until) as lease_until
-    from (
-      select j.lease_until
-      from lane l
-      left join _watermark(l.id) m on true
-      cross join lateral (
-        select r.lease_until from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 1000
-      ) j
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-    ) y
-    where y.lease_until < clock - interval '1 minute'
-  ) x
-  where q.current and x.lease_until is not null;
-
-  return query
-  select case when s.paused then 'info' else 'warning' end,
-    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
-    format('queue "%s"', q.name),
-    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
-      date_trunc('second', s.oldest_ready)),
-    case when s.paused then 'Call resume_queue to continue processing.'
-      else 'Check that workers are running, add workers, or claim larger batches.' end
-  from queue q
-  cross join lateral queue_stats(q.name, 1000) s
-  where q.current and s.oldest_ready > interval '5 minutes';
-end
-$$;
-
-comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
-
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
 --
 -- Locks:  none.
@@ -20328,53 +20257,6 @@ end
 $$;
 
 comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
-
--- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _snapshot_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select 'warning', 'long transaction', format('pid %s', a.pid),
-    format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
-      'pg_terminate_backend(pid).'
-  from pg_stat_activity a
-  where a.xact_start < clock - interval '5 minutes'
-    -- Transactions in other databases do not delay vacuum here. A walsender has no database.
-    and (a.datname is null or a.datname = current_database())
-    and (a.backend_xmin is not null or a.backend_xid is not null)
-    and a.pid <> pg_backend_pid();
-
-  return query
-  select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
-  from pg_prepared_xacts p
-  where p.database = current_database() and p.prepared < clock - interval '5 minutes';
-
-  return query
-  select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
-    case when s.active then 'active' else 'not active' end,
-    'Drop the slot if it is no longer needed.'
-  from pg_replication_slots s
-  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
-end
-$$;
-
-comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions and slots that delay vacuum.';
 
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
@@ -20897,146 +20779,6 @@ $$;
 
 comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
 
--- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
---
--- Locks:  as _was_claimed_since.
--- Raises: nothing.
--- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
---         jobs must be waiting for the worker. Only the time up to its last report counts, because
---         reports can be an hour apart.
-create or replace function _worker_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  served constant text[] := array(
-    select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
-  delayed text[] := '{}'::text[];
-  target queue;
-  waited interval;
-  grace interval;
-begin
-  for target in select * from queue q where q.current and not q.paused order by q.name loop
-    waited := (_backlog(target.id, 1, clock)).oldest_ready;
-    grace := interval '1 minute'
-      + case when target.rate_limit is null then '0' else target.rate_interval end;
-    continue when (waited > grace) is not true;
-    delayed := delayed || target.name;
-    continue when _serves_queue(served, target.name)
-      or exists (select from queue q where q.dead_letter_queue_id = target.id and q.current)
-      or _was_claimed_since(target, clock - grace);
-    return query
-    select 'warning', 'no live worker', format('queue "%s"', target.name),
-      format('a job has been ready for %s', date_trunc('second', waited)),
-      'Start a worker for the queue, or check the queue names of the running workers.';
-  end loop;
-
-  return query
-  select 'warning', 'stalled worker', format('worker "%s"', w.worker),
-    case w.state
-      when 'stalled' then w.problem
-      when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
-      else format('no job finished for %s while others are ready',
-        date_trunc('second', w.last_seen_at - w.busy_since))
-    end,
-    case w.state
-      when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
-      else 'Check its handlers and their timeouts, and restart the worker if they are blocked.'
-    end
-  from workers w
-  join worker_report r on r.instance = w.instance
-  where case w.state
-    when 'stalled' then true
-    when 'silent' then r.silent_at > clock - interval '15 minutes'
-    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
-  end
-  order by w.worker;
-
-  return query
-  select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
-    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    'Add workers, or raise max_backlog with alter_queue.'
-  from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
-  join queue q on q.id = o.queue_id and q.current
-  cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
-  where b.backlog > o.value::integer
-  order by q.name;
-end
-$$;
-
-comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
-
--- doctor: reports current and impending problems, each with a remedy.
---
--- Locks:  as _worker_findings.
--- Raises: nothing.
--- Notes:  Reads at most 1,000 jobs per lane, or max_backlog if that is set. Transactions of other
---         roles are visible only if the schema's owner has pg_read_all_stats.
-create or replace function doctor()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  return query select * from _snapshot_findings();
-  return query select * from _queue_findings();
-  return query select * from _worker_findings();
-  return query select * from _schedule_findings();
-
-  return query
-  select 'warning', 'dead rows pile up', t.relname::text,
-    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
-      coalesce(t.last_autovacuum::text, 'never')),
-    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
-  from pg_stat_user_tables t
-  where t.schemaname = current_schema()
-    and t.n_dead_tup > 100000
-    and t.n_dead_tup > t.n_live_tup;
-
-  return query
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine);
-
-  return query select * from _installation_findings();
-  return query select * from _storage_findings();
-
-  return query
-  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
-    'Turn the setting on. Queue tables grow without autovacuum.'
-  from pg_settings s
-  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
-end
-$$;
-
-comment on function doctor is
-  'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
-  'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
-  'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
-  'installation records, unlogged tables, few remaining job ids, and disabled autovacuum. '
-  'Later versions may add findings.';
-
 -- raise_epoch: makes all later tokens differ from those issued before a restore.
 --
 -- Locks:  _epoch_lock_key until the transaction ends.
@@ -21268,6 +21010,278 @@ comment on function sweep_queue is
   'history: all queues share the history tables, so only sweep removes history. Errors: JQ001, '
   '22023, 25001.';
 
+-- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select array_to_string(array_agg(distinct k.pid), ', ') as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  return query
+  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', x.lease_until),
+    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
+    'sweep() every minute.'
+  from queue q
+  cross join lateral (
+    select min(y.lease_until) as lease_until
+    from (
+      select j.lease_until
+      from lane l
+      left join _watermark(l.id) m on true
+      cross join lateral (
+        select r.lease_until from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 1000
+      ) j
+      where l.id between _first_lane(q.id) and _last_lane(q.id)
+    ) y
+    where y.lease_until < clock - interval '1 minute'
+  ) x
+  where q.current and x.lease_until is not null;
+
+  return query
+  select case when s.paused then 'info' else 'warning' end,
+    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready)),
+    case when s.paused then 'Call resume_queue to continue processing.'
+      else 'Check that workers are running, add workers, or claim larger batches.' end
+  from queue q
+  cross join lateral queue_stats(q.name, 1000) s
+  where q.current and s.oldest_ready > interval '5 minutes';
+end
+$$;
+
+comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
+
+-- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _snapshot_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'long transaction', format('pid %s', a.pid),
+    format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
+    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
+      'pg_terminate_backend(pid).'
+  from pg_stat_activity a
+  where a.xact_start < clock - interval '5 minutes'
+    -- Transactions in other databases do not delay vacuum here. A walsender has no database.
+    and (a.datname is null or a.datname = current_database())
+    and (a.backend_xmin is not null or a.backend_xid is not null)
+    and a.pid <> pg_backend_pid();
+
+  return query
+  select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
+    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
+  from pg_prepared_xacts p
+  where p.database = current_database() and p.prepared < clock - interval '5 minutes';
+
+  return query
+  select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
+    case when s.active then 'active' else 'not active' end,
+    'Drop the slot if it is no longer needed.'
+  from pg_replication_slots s
+  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
+end
+$$;
+
+comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions and slots that delay vacuum.';
+
+-- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
+--
+-- Locks:  as _was_claimed_since.
+-- Raises: nothing.
+-- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
+--         jobs must be waiting for the worker. Only the time up to its last report counts, because
+--         reports can be an hour apart.
+create or replace function _worker_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  served constant text[] := array(
+    select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
+  delayed text[] := '{}'::text[];
+  target queue;
+  waited interval;
+  grace interval;
+begin
+  for target in select * from queue q where q.current and not q.paused order by q.name loop
+    waited := (_backlog(target.id, 1, clock)).oldest_ready;
+    grace := interval '1 minute'
+      + case when target.rate_limit is null then '0' else target.rate_interval end;
+    continue when (waited > grace) is not true;
+    delayed := delayed || target.name;
+    continue when _serves_queue(served, target.name)
+      or exists (select from queue q where q.dead_letter_queue_id = target.id and q.current)
+      or _was_claimed_since(target, clock - grace);
+    return query
+    select 'warning', 'no live worker', format('queue "%s"', target.name),
+      format('a job has been ready for %s', date_trunc('second', waited)),
+      'Start a worker for the queue, or check the queue names of the running workers.';
+  end loop;
+
+  return query
+  select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+    case w.state
+      when 'stalled' then w.problem
+      when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
+      else format('no job finished for %s while others are ready',
+        date_trunc('second', w.last_seen_at - w.busy_since))
+    end,
+    case w.state
+      when 'silent' then 'Check whether the process was killed, is frozen or cannot connect.'
+      else 'Check its handlers and their timeouts, and restart the worker if they are blocked.'
+    end
+  from workers w
+  join worker_report r on r.instance = w.instance
+  where case w.state
+    when 'stalled' then true
+    when 'silent' then r.silent_at > clock - interval '15 minutes'
+    when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
+      and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
+  end
+  order by w.worker;
+
+  return query
+  select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
+    format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
+    'Add workers, or raise max_backlog with alter_queue.'
+  from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
+  join queue q on q.id = o.queue_id and q.current
+  cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
+  where b.backlog > o.value::integer
+  order by q.name;
+end
+$$;
+
+comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
+
+-- doctor: reports current and impending problems, each with a remedy.
+--
+-- Locks:  as _worker_findings.
+-- Raises: nothing.
+-- Notes:  Reads at most 1,000 jobs per lane, or max_backlog if that is set. Transactions of other
+--         roles are visible only if the schema's owner has pg_read_all_stats.
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup;
+
+  return query
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine);
+
+  return query select * from _installation_findings();
+  return query select * from _storage_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    'Turn the setting on. Queue tables grow without autovacuum.'
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+end
+$$;
+
+comment on function doctor is
+  'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
+  'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
+  'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
+  'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
+  'installation records, unlogged tables, few remaining job ids, and disabled autovacuum. '
+  'Later versions may add findings.';
+
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
 --
 -- Locks:  none.
@@ -21335,6 +21349,1211 @@ end
 $$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
+
+-- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
+-- The others are parked, or cancelled or held according to on_dead.
+--
+-- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
+-- Raises: nothing.
+-- Notes:  A locked job cannot gain children. Storing their number in job.children marks the job as
+--         evaluated. If it has no group, turn becomes null and the plain claim can take it.
+create or replace function _evaluate_deps(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  free bigint;
+  locked constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
+  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
+begin
+  perform _park_dependents(locked);
+  perform _apply_on_dead(locked);
+  update job j
+  set turn = case when j.group_key is not null then j.turn end,
+    children = (select count(*) from link l where l.job_id = j.id and l.child)
+  where j.id = any (locked)
+    and not _is_parked(j.turn)
+    and j.run_at < 'infinity'
+    and j.lease_until is null
+    and not _has_unmet_deps(j.id, j.on_dead);
+  get diagnostics free = row_count;
+  -- A job whose prerequisites are all locked remains unevaluated.
+  perform _record_progress(queue_id)
+  where cardinality(locked) > (
+    select count(*) from job j
+    where j.id = any (locked)
+      and j.run_at <> 'infinity'
+      and _needs_evaluation(j.linked, j.children));
+  return free;
+end
+$$;
+
+comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
+
+-- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
+--
+-- Locks:  as _evaluate_deps.
+-- Raises: nothing.
+-- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
+--         repeats up to ten times while it makes progress. Locked jobs stay unevaluated.
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit target.group_limit + 10
+      ) x
+      where x.unevaluated);
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
+comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
+
+-- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
+--
+-- Locks:  as _evaluate_deps.
+-- Raises: nothing.
+-- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
+--         dependents, and an empty claim would make the worker sleep.
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  loop
+    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
+    reach := least(10 * reach, 1000);
+  end loop;
+end
+$$;
+
+comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
+
+-- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
+--         and is not blocked runs its first job. Other groups use _next_in_groups.
+create or replace function _first_in_groups(
+  target queue,
+  groups text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  heads constant tid[] := array(
+    select
+      case when not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+          offset 0)
+        and not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
+          offset 0)
+        and not exists (
+          select from dead_job d
+          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+            and d.queue_id = target.id
+            and d.group_key = g.key
+            and d.blocks
+          offset 0)
+      then (
+        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = _turn_queued()
+          and coalesce(j.resume_at, j.run_at) >= tail
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+      ) end
+    from unnest(groups) g (key));
+begin
+  if array_position(heads, null) is null then
+    return heads;
+  end if;
+  return array_remove(heads, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
+    null, tail, clock, null);
+end
+$$;
+
+comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
+
+-- _group_can_start: returns whether a claim could lease a job of a group now.
+--
+-- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
+-- Raises: nothing.
+-- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
+--         is a cheap one for the usual reasons. The row is tested under the group lock, because
+--         another claim would skip the locked job and could start a later one.
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
+
+-- _interleave_groups: returns the ctids of up to n jobs that may run next in the given groups: the
+-- first job of each group, then the second of each, and so on.
+--
+-- Locks:  none. The caller holds the group locks.
+-- Raises: nothing.
+-- Notes:  If n does not divide evenly, the remainder goes to random groups.
+create or replace function _interleave_groups(
+  target queue,
+  groups text[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+begin
+  if target.group_limit = 1 then
+    return _first_in_groups(target, groups, tail, clock);
+  elsif cardinality(groups) = n then
+    return _next_in_groups(target, groups, array_fill(1, array[n]), tail, clock, null);
+  end if;
+  return array(
+    select u.ctid
+    from unnest(groups) g (key)
+    cross join unnest(_next_in_groups(target, array[g.key], array[n], tail, clock, null))
+      with ordinality u (ctid, idx)
+    order by u.idx, random()
+    limit n);
+end
+$$;
+
+comment on function _interleave_groups is 'Private: returns the ctids of up to n jobs that may run next in the given groups: the first job of each group, then the second of each, and so on.';
+
+-- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
+--
+-- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The caller holds the group lock and has checked that the group's first job may run.
+create or replace function _lock_group_batch(
+  target queue,
+  group_key text,
+  tail timestamptz,
+  n integer
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  batch tid[];
+  locked tid[];
+begin
+  -- The jobs after the first may be parked.
+  perform _unpark_group_jobs(
+    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
+  batch := _next_in_groups(
+    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
+  if target.group_limit > 1 then
+    -- Leading jobs that cannot run yet do not block the remaining slots.
+    batch := batch[(
+      select min(u.idx)
+      from unnest(batch) with ordinality u (ctid, idx)
+      where u.ctid is not null):];
+  end if;
+  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
+  -- To preserve the order, end the batch at the first job that cannot be locked.
+  locked := _try_lock_ready(batch, n, _now());
+  return batch[:coalesce((
+    select min(u.idx) - 1
+    from unnest(batch) with ordinality u (ctid, idx)
+    where u.ctid is distinct from locked[u.idx]), n)];
+end
+$$;
+
+comment on function _lock_group_batch is 'Private: locks up to n consecutive runnable jobs of a group and returns their ctids.';
+
+-- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
+--
+-- Locks:  none. The caller must take the group locks before the calling statement begins.
+-- Raises: nothing.
+-- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
+--         group.
+--         Jobs that have run before come first, because other jobs may wait for them. The rest
+--         follow in group order. The following jobs occupy a slot but are not returned:
+--         * a slot holder that is not due, or a job unparked after `clock`;
+--         * a job parked for a slot, or one whose dependencies are not evaluated;
+--         * an expired job, if its death will block the group.
+--         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
+--         null, a group with a free slot returns a batch of that size, in which null stands for a
+--         job that cannot run yet.
+create or replace function _next_in_groups(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  heads constant tid[] := array(
+    select case when heads.ready then heads.ctid end
+    from unnest(groups, shares) g (key, share)
+    cross join lateral (
+      select case when count(*) < target.group_limit
+        then coalesce(run, target.group_limit - count(*)) else 0 end as free
+      from (
+        select
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = _turn_holds_slot()
+          and j.run_at >= tail
+          and j.lease_until is not null
+        union all
+        select
+        from dead_job d
+        cross join generate_series(1, target.group_limit)
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+      ) holder
+    ) slots
+    cross join lateral (
+      select first.ctid, first.ready
+      from (
+        select l.ctid, l.ready
+        from (
+          (
+            select j.ctid, j.id, _has_started(j.token) as begun,
+              coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_holds_slot()
+              and j.run_at >= tail
+              and j.lease_until is null
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_queued()
+              and coalesce(j.resume_at, j.run_at) >= tail
+              and coalesce(j.resume_at, j.run_at) <= clock
+              and j.run_at <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock
+                and not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_unparked()
+              and least(j.resume_at, j.run_at) <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+          union all
+          (
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_parked_group()
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, target.group_limit)
+          )
+        ) l
+        order by l.begun desc, l.due, l.id
+        limit slots.free
+      ) first
+      where first.ready or run is not null
+      limit g.share
+    ) heads);
+begin
+  return heads;
+end
+$$;
+
+comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
+
+-- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
+--         job takes the sort position of its highest-ranked job, and so on.
+create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if one_per_group then
+    return array(
+      select x.ctid
+      from job x
+      where x.ctid = any (candidates || array(
+        select y.ctid from job y where y.id = any (free) and y.group_key is null))
+      order by x.lane_id desc, x.run_at, x.id);
+  end if;
+  return array(
+    with candidate as (
+      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
+      from job x where x.id = any (free) and x.group_key is null
+      union all
+      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
+      from unnest(candidates) with ordinality u (ctid, idx)
+      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
+    ), ranked as (
+      select c.*,
+        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
+          as turn,
+        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
+      from candidate c
+    )
+    select r.ctid
+    from ranked r
+    join ranked s on s.rank = r.turn and s.key = r.key
+    order by s.lane_id desc, s.run_at, s.id
+  );
+end
+$$;
+
+comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
+
+-- _round_robin_candidates: returns the ctids of up to n jobs to claim under round robin.
+--
+-- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
+--         _rotate_groups and _evaluate_group_heads.
+-- Raises: nothing.
+-- Notes:  `passed` and `enough` are as in _scan_candidates. For each lane, highest priority first:
+--         1. Take the ungrouped jobs among the first n, which therefore keep their position.
+--         2. Take jobs of the groups that follow the cursor.
+--         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
+--            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
+create or replace function _round_robin_candidates(
+  target queue,
+  n integer,
+  linked boolean,
+  out candidates tid[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  groups text[];
+  locked text[] := array[]::text[];
+begin
+  candidates := array[]::tid[];
+  passed := 0;
+  enough := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        passed := passed + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      candidates := candidates || _interleave_groups(
+        target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if enough then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+comment on function _round_robin_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+-- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
+--
+-- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
+--         _group_can_start.
+-- Raises: nothing.
+-- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
+--         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
+--         whether the scan reached its target (enough). `together` is set for claim_group.
+--         Round 2 scans no further than round 1, because the competing claim has usually committed
+--         by then. Later rounds widen the scan, but lock only groups that can start a job.
+--         Groups are compared by lock key, which is cheaper than comparing text.
+create or replace function _scan_candidates(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_stopped constant bigint := 250 + 250 * further;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  passed := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      passed := passed + 1;
+    else
+      idx := array_position(keys, ready.key);
+      if idx is null and further > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(target, ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < target.group_limit then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= n::bigint + 5000;
+  end loop;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+end
+$$;
+
+comment on function _scan_candidates is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+-- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
+--
+-- Locks:  as _scan_candidates or _round_robin_candidates, _evaluate_deps and _choose_batch.
+-- Raises: nothing.
+-- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
+--         2. Evaluate dependencies.
+--         3. Select the next jobs of each group, in a snapshot taken under the group locks.
+--         4. For claim_group (`together`), replace the candidates with one batch.
+--         5. Under max_bytes, keep only the first candidates.
+--         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
+--         batch of ungrouped jobs for claim_group is left to the second round.
+--         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
+--         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
+--         _scan_candidates. `more` means that another round may find further jobs.
+create or replace function _select_grouped(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out passed integer,
+  out enough boolean,
+  out more boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  front record;
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if round = 1 and exists (
+    select from queue_option o
+    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
+  then
+    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
+    free := '{}';
+    candidates := front.candidates;
+    more := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_candidates(target, n, together, round);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    more := front.enough;
+    if cardinality(front.unevaluated) > 0 then
+      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    candidates := case target.group_limit
+      when 1 then _first_in_groups(target, front.groups, tail, clock)
+      else _next_in_groups(
+        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
+    end;
+    if round > 2 or target.group_limit > 1 then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  passed := front.passed;
+  enough := front.enough;
+end
+$$;
+
+comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
+-- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
+--
+-- Locks:  the job rows (SKIP LOCKED).
+-- Raises: nothing.
+create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select x.ctid
+    from unnest(ctids) u (ctid)
+    cross join lateral (
+      select y.ctid
+      from job y
+      where y.ctid = u.ctid
+        and y.run_at <= clock
+        and y.lease_until is null
+        and (y.expires_at is null or y.expires_at > clock)
+      for update skip locked
+    ) x
+    limit n);
+end
+$$;
+
+comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
+
+-- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
+-- settled or renewed. The result is null or in the past if they allow one now.
+--
+-- Locks:  none, so that it never makes a concurrent claim return empty.
+-- Raises: nothing.
+-- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
+--         A new limit has no throttle row until a claim succeeds; the due jobs are scanned instead.
+create or replace function _limited_until(target queue)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  used throttle;
+  lease_ends timestamptz[];
+begin
+  select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if found then
+    lease_ends := array(
+      select j.lease_until from job j
+      where j.id = any (used.job_ids) and j.lease_until > clock
+      order by 1 desc);
+  elsif target.max_running is not null then
+    lease_ends := array(
+      select unnest(array(
+        select j.lease_until from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= clock and j.lease_until > clock))
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      group by l.id
+      order by 1 desc);
+  end if;
+  return greatest(lease_ends[target.max_running], (
+    select max(b.until)
+    from (
+      select c.until, sum(c.n) over (order by c.until desc) as starts
+      from unnest(used.counted_until, used.counted) c (until, n)
+    ) b
+    where b.starts >= target.rate_limit));
+end
+$$;
+
+comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
+
+-- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
+--
+-- Locks:  none.
+-- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
+-- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+--         A job can be due although the claim was empty, for example while another transaction
+--         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
+--         It is 1 only once after each claim that made progress, for the same reason. The session
+--         settings of _record_progress and _maintain_queue show that.
+create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+  polled record;
+  due timestamptz;
+  remaining numeric;
+  progress text;
+  tended text;
+begin
+  if max_ms is null or max_ms < 1 then
+    raise exception 'max_ms must be at least 1'
+      using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
+  end if;
+  if strpos(queue collate "C", '*') > 0 then
+    for polled in select * from poll_queues(array[queue]) loop
+      begin
+        max_ms := least(max_ms, case
+          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
+      exception when sqlstate 'JQ001' then
+        null;
+      end;
+    end loop;
+    return max_ms;
+  end if;
+
+  target := _find_queue(queue);
+  progress := _setting_name('progress') || '_' || target.id;
+  tended := _setting_name('tended') || '_' || target.id;
+  if current_setting(tended, true) = '0' then
+    perform set_config(tended, '', false);
+    return 1;
+  end if;
+  due := next_run_at(queue);
+  if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+    due := least(greatest(due, _limited_until(target)), _next_due(target));
+  end if;
+  remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+  if current_setting(progress, true) = 'on' then
+    perform set_config(progress, '', false);
+    remaining := case when remaining <= 0 then 1 else remaining end;
+  end if;
+  return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
+end
+$$;
+
+comment on function claim_delay_ms is
+  'Returns how many milliseconds to sleep after a claim returned no jobs, unless a notification '
+  'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
+  'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
+  'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
+  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
+  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
+  'notification. * in queue stands for any characters; the result is then the shortest delay of '
+  'the matching queues. Errors: JQ001, 22023.';
+
+-- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
+--
+-- Locks:  none.
+-- Raises: JQ001 if the queue does not exist; 22023 if it is null.
+-- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
+--         suspended jobs are ignored, as are those for which _blocked_in_group is true.
+create or replace function next_run_at(queue text)
+returns timestamptz
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  return least(_next_due(target), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and not target.paused
+  ));
+end
+$$;
+
+comment on function next_run_at is
+  'Returns when the queue''s next unclaimed job or schedule tick is due. The time is in the past '
+  'if a job is ready, and null if nothing is pending or the queue is paused. Errors: JQ001, 22023.';
+
+-- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
+--
+-- Locks:  none.
+-- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
+-- Notes:  Claims also run maintenance, so a queue is due if any task of _maintain_queue may have
+--         work. A running job counts, because only a sweep checks its lease. This costs a few index
+--         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
+--         An expired job also makes its dead-letter queue due, in case only that has a consumer.
+create or replace function poll_queues(queues text[])
+returns table (ordinal bigint, queue text, due_in interval)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  pending constant bigint[] := array(
+    select p.queue_id from passed_over p
+    union
+    select unnest(array[e.id,
+      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
+    from (
+      select _queue_of(j.lane_id) from job j
+      where j.expires_at <= clock order by j.expires_at desc limit 100
+    ) e (id));
+begin
+  perform _check_queue_list(queues);
+  return query
+  select u.ordinal, q.name::text collate "default",
+    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
+  from unnest(queues) with ordinality u (pattern, ordinal)
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
+  cross join lateral (
+    select least(
+      (select min(oldest.run_at)
+       from lane l
+       left join _watermark(l.id) m on m.head <= clock
+       cross join lateral (
+         select j.run_at
+         from job j
+         where j.lane_id = l.id
+           and j.lane_id > 0
+           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+         order by j.run_at, j.id
+         limit 1
+       ) oldest
+       where l.id between _first_lane(q.id) and _last_lane(q.id)),
+      (select s.due_at from schedule s
+       where s.queue = q.name and s.due_at < 'infinity' and not q.paused
+       order by s.due_at limit 1),
+      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
+       where d.queue_id = q.id and not d.blocks
+       order by d.dead_at limit 1),
+      (select k.sweep_at from dedup k
+       where k.queue_id = q.id and k.sweep_at is not null
+       order by k.sweep_at limit 1),
+      case when q.id = any (pending) then clock end) as at
+    offset 0
+  ) due;
+end
+$$;
+
+comment on function poll_queues is
+  'Returns the queues that match each name or pattern in queues, where * stands for any '
+  'characters. ordinal is the position in queues; an element without a match has no row. Unless a '
+  'job is added, claiming from the queue is unnecessary for due_in, or indefinitely if that is '
+  'null. Zero means that it has ready or running jobs or needs maintenance. This is much cheaper '
+  'than a claim from each queue. Errors: 22023.';
+
+-- wait_begin: registers the session as an idle consumer, so that producers notify it.
+--
+-- Locks:  the queue's idle lock in shared mode, until wait_end or the end of the session.
+-- Raises: JQ001 if the queue does not exist; 22023 if it is null.
+-- Notes:  Call wait_begin, LISTEN (once per session), claim again, sleep, and call wait_end. Always
+--         poll as well: a producer that tested the lock before wait_begin can commit after that
+--         claim without notifying.
+--         A rollback undoes LISTEN but not the lock, so run both outside a transaction block. Do
+--         not use a pooler in transaction mode, where the lock stays with the server session.
+create or replace function wait_begin(queue text)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+begin
+  perform pg_advisory_lock_shared(_idle_lock_key(target.id));
+  return _channel(target.id);
+end
+$$;
+
+comment on function wait_begin is
+  'Registers the session as an idle consumer, so that producers of the queue send notifications. '
+  'Returns the channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. '
+  'Errors: JQ001, 22023.';
+
+-- wait_end: undoes one wait_begin of this session.
+--
+-- Locks:  releases the queue's idle lock once.
+-- Raises: JQ001 if the queue does not exist; JQ004 without a wait_begin; 22023 for a null queue.
+create or replace function wait_end(queue text)
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set client_min_messages = error
+as $$
+declare
+  target constant queue := _find_queue(queue);
+begin
+  if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
+    raise exception 'this session is not waiting on the queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Call wait_begin first, once for each wait_end, in the same session.';
+  end if;
+end
+$$;
+
+comment on function wait_end is
+  'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
+  'Errors: JQ001, JQ004, 22023.';
 
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
@@ -21706,323 +22925,6 @@ $$;
 
 comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
 
--- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
--- The others are parked, or cancelled or held according to on_dead.
---
--- Locks:  the job rows (SKIP LOCKED); as _park_dependents and _apply_on_dead.
--- Raises: nothing.
--- Notes:  A locked job cannot gain children. Storing their number in job.children marks the job as
---         evaluated. If it has no group, turn becomes null and the plain claim can take it.
-create or replace function _evaluate_deps(ids bigint[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  free bigint;
-  locked constant bigint[] := array(
-    select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
-  queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
-begin
-  perform _park_dependents(locked);
-  perform _apply_on_dead(locked);
-  update job j
-  set turn = case when j.group_key is not null then j.turn end,
-    children = (select count(*) from link l where l.job_id = j.id and l.child)
-  where j.id = any (locked)
-    and not _is_parked(j.turn)
-    and j.run_at < 'infinity'
-    and j.lease_until is null
-    and not _has_unmet_deps(j.id, j.on_dead);
-  get diagnostics free = row_count;
-  -- A job whose prerequisites are all locked remains unevaluated.
-  perform _record_progress(queue_id)
-  where cardinality(locked) > (
-    select count(*) from job j
-    where j.id = any (locked)
-      and j.run_at <> 'infinity'
-      and _needs_evaluation(j.linked, j.children));
-  return free;
-end
-$$;
-
-comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
-
--- _evaluate_group_heads: evaluates the dependencies of the next jobs in each group.
---
--- Locks:  as _evaluate_deps.
--- Raises: nothing.
--- Notes:  An unevaluated job blocks those behind it. Parking one can expose another, so this
---         repeats up to ten times while it makes progress. Locked jobs stay unevaluated.
-create or replace function _evaluate_group_heads(target queue, groups text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  evaluated bigint[];
-  candidates bigint[];
-begin
-  for round in 1..10 loop
-    candidates := array(
-      select x.id
-      from unnest(groups) g (key)
-      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
-      cross join lateral (
-        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = state.turn
-          and j.turn <> _turn_holds_slot()
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit target.group_limit + 10
-      ) x
-      where x.unevaluated);
-    exit when candidates in ('{}', evaluated);
-    perform _evaluate_deps(candidates);
-    evaluated := candidates;
-  end loop;
-end
-$$;
-
-comment on function _evaluate_group_heads is 'Private: evaluates the dependencies of the next jobs in each group.';
-
--- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
---
--- Locks:  as _evaluate_deps.
--- Raises: nothing.
--- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
---         dependents, and an empty claim would make the worker sleep.
-create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  reach bigint := n::bigint + 10;
-  candidates bigint[];
-  ready bigint;
-begin
-  if _pending_link_flags() is not null then
-    perform _flag_linked(_pending_link_flags());
-  end if;
-  loop
-    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
-    into candidates, ready
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
-        and _last_lane(_evaluate_lane_heads.queue_id)
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and j.lease_until is null
-        and (j.expires_at is null or j.expires_at > clock)
-      order by j.run_at, j.id
-      limit reach
-    ) r;
-    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
-    reach := least(10 * reach, 1000);
-  end loop;
-end
-$$;
-
-comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies of the next n jobs in each lane of a queue.';
-
--- _first_in_groups: returns the ctid of the next runnable job of each group, for group_limit = 1.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
---         and is not blocked runs its first job. Other groups use _next_in_groups.
-create or replace function _first_in_groups(
-  target queue,
-  groups text[],
-  tail timestamptz,
-  clock timestamptz
-)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  heads constant tid[] := array(
-    select
-      case when not exists (
-          select from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
-          offset 0)
-        and not exists (
-          select from job j
-          where _queue_of(j.lane_id) = target.id
-            and j.group_key = g.key
-            and j.turn > _turn_holds_slot()
-            and j.turn <> _turn_holds_slot()
-          offset 0)
-        and not exists (
-          select from dead_job d
-          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
-            and d.queue_id = target.id
-            and d.group_key = g.key
-            and d.blocks
-          offset 0)
-      then (
-        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_queued()
-          and coalesce(j.resume_at, j.run_at) >= tail
-          and coalesce(j.resume_at, j.run_at) <= clock
-          and j.run_at <= clock
-          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-        order by coalesce(j.resume_at, j.run_at), j.id
-        limit 1
-      ) end
-    from unnest(groups) g (key));
-begin
-  if array_position(heads, null) is null then
-    return heads;
-  end if;
-  return array_remove(heads, null) || _next_in_groups(
-    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
-    null, tail, clock, null);
-end
-$$;
-
-comment on function _first_in_groups is 'Private: returns the ctid of the next runnable job of each group, for group_limit = 1.';
-
--- _group_can_start: returns whether a claim could lease a job of a group now.
---
--- Locks:  as _evaluate_group_heads. It tries the group lock and one job row, and releases both.
--- Raises: nothing.
--- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
---         is a cheap one for the usual reasons. The row is tested under the group lock, because
---         another claim would skip the locked job and could start a later one.
-create or replace function _group_can_start(target queue, key text, tail timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock timestamptz := _now();
-  can_start boolean := false;
-begin
-  if exists (
-      select from job h
-      where _queue_of(h.lane_id) = target.id
-        and h.group_key = key
-        and h.turn = _turn_holds_slot()
-        and h.run_at >= tail
-        and (h.lease_until is not null or h.run_at > clock)
-      offset target.group_limit - 1)
-    or exists (
-      select from dead_job d
-      where d.queue_id = target.id and d.group_key = key and d.blocks
-      offset 0)
-  then
-    return false;
-  end if;
-  perform _evaluate_group_heads(target, array[key]);
-  begin
-    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
-      clock := _now();
-      can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
-    end if;
-    -- Only a rollback releases the locks.
-    raise exception 'the test of the group has ended' using errcode = 'JQ004';
-  exception when sqlstate 'JQ004' then
-    return can_start;
-  end;
-end
-$$;
-
-comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
-
--- _interleave_groups: returns the ctids of up to n jobs that may run next in the given groups: the
--- first job of each group, then the second of each, and so on.
---
--- Locks:  none. The caller holds the group locks.
--- Raises: nothing.
--- Notes:  If n does not divide evenly, the remainder goes to random groups.
-create or replace function _interleave_groups(
-  target queue,
-  groups text[],
-  n integer,
-  tail timestamptz,
-  clock timestamptz
-)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set jit = off
-as $$
-begin
-  if target.group_limit = 1 then
-    return _first_in_groups(target, groups, tail, clock);
-  elsif cardinality(groups) = n then
-    return _next_in_groups(target, groups, array_fill(1, array[n]), tail, clock, null);
-  end if;
-  return array(
-    select u.ctid
-    from unnest(groups) g (key)
-    cross join unnest(_next_in_groups(target, array[g.key], array[n], tail, clock, null))
-      with ordinality u (ctid, idx)
-    order by u.idx, random()
-    limit n);
-end
-$$;
-
-comment on function _interleave_groups is 'Private: returns the ctids of up to n jobs that may run next in the given groups: the first job of each group, then the second of each, and so on.';
-
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
 --
 -- Locks:  none.
@@ -22034,104 +22936,6 @@ stable
 return queue_id # ('throttle'::regclass::bigint << 31);
 
 comment on function _limit_lock_key is 'Private: returns the key of the advisory lock that serializes claims under limits.';
-
--- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
--- settled or renewed. The result is null or in the past if they allow one now.
---
--- Locks:  none, so that it never makes a concurrent claim return empty.
--- Raises: nothing.
--- Notes:  Leases can exceed a max_running that was lowered, so they are counted from the last.
---         A new limit has no throttle row until a claim succeeds; the due jobs are scanned instead.
-create or replace function _limited_until(target queue)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  used throttle;
-  lease_ends timestamptz[];
-begin
-  select * into used from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
-  if found then
-    lease_ends := array(
-      select j.lease_until from job j
-      where j.id = any (used.job_ids) and j.lease_until > clock
-      order by 1 desc);
-  elsif target.max_running is not null then
-    lease_ends := array(
-      select unnest(array(
-        select j.lease_until from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= clock and j.lease_until > clock))
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      group by l.id
-      order by 1 desc);
-  end if;
-  return greatest(lease_ends[target.max_running], (
-    select max(b.until)
-    from (
-      select c.until, sum(c.n) over (order by c.until desc) as starts
-      from unnest(used.counted_until, used.counted) c (until, n)
-    ) b
-    where b.starts >= target.rate_limit));
-end
-$$;
-
-comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
-
--- _lock_group_batch: locks up to n consecutive runnable jobs of a group and returns their ctids.
---
--- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
--- Raises: nothing.
--- Notes:  The caller holds the group lock and has checked that the group's first job may run.
-create or replace function _lock_group_batch(
-  target queue,
-  group_key text,
-  tail timestamptz,
-  n integer
-)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  batch tid[];
-  locked tid[];
-begin
-  -- The jobs after the first may be parked.
-  perform _unpark_group_jobs(
-    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
-  batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
-  if target.group_limit > 1 then
-    -- Leading jobs that cannot run yet do not block the remaining slots.
-    batch := batch[(
-      select min(u.idx)
-      from unnest(batch) with ordinality u (ctid, idx)
-      where u.ctid is not null):];
-  end if;
-  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
-  -- To preserve the order, end the batch at the first job that cannot be locked.
-  locked := _try_lock_ready(batch, n, _now());
-  return batch[:coalesce((
-    select min(u.idx) - 1
-    from unnest(batch) with ordinality u (ctid, idx)
-    where u.ctid is distinct from locked[u.idx]), n)];
-end
-$$;
-
-comment on function _lock_group_batch is 'Private: locks up to n consecutive runnable jobs of a group and returns their ctids.';
 
 -- _lock_limit_usage: returns the leases and recent starts that count toward a queue's limits. It
 -- returns null if another claim holds the limit lock.
@@ -22225,195 +23029,6 @@ end
 $$;
 
 comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
-
--- _max_bytes: returns the bytes of payloads and headers that settle_and_claim may still claim, or
--- null if there is no limit.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value is a setting, because the arguments of claim and claim_group are released.
-create or replace function _max_bytes()
-returns bigint
-language sql
-volatile
-return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
-
-comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
-
--- _next_in_groups: returns the ctids of the jobs that may run next in the given groups.
---
--- Locks:  none. The caller must take the group locks before the calling statement begins.
--- Raises: nothing.
--- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
---         group.
---         Jobs that have run before come first, because other jobs may wait for them. The rest
---         follow in group order. The following jobs occupy a slot but are not returned:
---         * a slot holder that is not due, or a job unparked after `clock`;
---         * a job parked for a slot, or one whose dependencies are not evaluated;
---         * an expired job, if its death will block the group.
---         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
---         null, a group with a free slot returns a batch of that size, in which null stands for a
---         job that cannot run yet.
-create or replace function _next_in_groups(
-  target queue,
-  groups text[],
-  shares integer[],
-  tail timestamptz,
-  clock timestamptz,
-  run integer
-)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  heads constant tid[] := array(
-    select case when heads.ready then heads.ctid end
-    from unnest(groups, shares) g (key, share)
-    cross join lateral (
-      select case when count(*) < target.group_limit
-        then coalesce(run, target.group_limit - count(*)) else 0 end as free
-      from (
-        select
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_holds_slot()
-          and j.run_at >= tail
-          and j.lease_until is not null
-        union all
-        select
-        from dead_job d
-        cross join generate_series(1, target.group_limit)
-        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
-          and d.queue_id = target.id and d.group_key = g.key and d.blocks
-      ) holder
-    ) slots
-    cross join lateral (
-      select first.ctid, first.ready
-      from (
-        select l.ctid, l.ready
-        from (
-          (
-            select j.ctid, j.id, _has_started(j.token) as begun,
-              coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_holds_slot()
-              and j.run_at >= tail
-              and j.lease_until is null
-          )
-          union all
-          (
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_queued()
-              and coalesce(j.resume_at, j.run_at) >= tail
-              and coalesce(j.resume_at, j.run_at) <= clock
-              and j.run_at <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-          union all
-          (
-            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock
-                and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_unparked()
-              and least(j.resume_at, j.run_at) <= clock
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-          union all
-          (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
-            from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_parked_group()
-              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
-            order by due, j.id
-            limit coalesce(run, target.group_limit)
-          )
-        ) l
-        order by l.begun desc, l.due, l.id
-        limit slots.free
-      ) first
-      where first.ready or run is not null
-      limit g.share
-    ) heads);
-begin
-  return heads;
-end
-$$;
-
-comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
-
--- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Claim order is by priority and run time, but each group keeps its input order: its first
---         job takes the sort position of its highest-ranked job, and so on.
-create or replace function _order_candidates(free bigint[], candidates tid[], one_per_group boolean)
-returns tid[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if one_per_group then
-    return array(
-      select x.ctid
-      from job x
-      where x.ctid = any (candidates || array(
-        select y.ctid from job y where y.id = any (free) and y.group_key is null))
-      order by x.lane_id desc, x.run_at, x.id);
-  end if;
-  return array(
-    with candidate as (
-      select x.ctid, '' as key, 0::bigint as idx, x.lane_id, x.run_at, x.id
-      from job x where x.id = any (free) and x.group_key is null
-      union all
-      select u.ctid, concat('of ', x.group_key), u.idx, x.lane_id, x.run_at, x.id
-      from unnest(candidates) with ordinality u (ctid, idx)
-      cross join lateral (select y.* from job y where y.ctid = u.ctid offset 0) x
-    ), ranked as (
-      select c.*,
-        row_number() over (partition by c.key order by c.idx, c.lane_id desc, c.run_at, c.id)
-          as turn,
-        row_number() over (partition by c.key order by c.lane_id desc, c.run_at, c.id) as rank
-      from candidate c
-    )
-    select r.ctid
-    from ranked r
-    join ranked s on s.rank = r.turn and s.key = r.key
-    order by s.lane_id desc, s.run_at, s.id
-  );
-end
-$$;
-
-comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
 -- _plain_jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed
 -- _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.
@@ -22568,326 +23183,18 @@ $$;
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
--- _round_robin_candidates: returns the ctids of up to n jobs to claim under round robin.
+-- _spend_bytes: subtracts a claimed job from _max_bytes, and returns true.
 --
--- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
---         _rotate_groups and _evaluate_group_heads.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_candidates. For each lane, highest priority first:
---         1. Take the ungrouped jobs among the first n, which therefore keep their position.
---         2. Take jobs of the groups that follow the cursor.
---         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
---            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _round_robin_candidates(
-  target queue,
-  n integer,
-  linked boolean,
-  out candidates tid[],
-  out passed integer,
-  out enough boolean
-)
-language plpgsql
+create or replace function _spend_bytes(payload jsonb, headers jsonb)
+returns boolean
+language sql
 volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  front record;
-  rotating boolean;
-  wanted integer;
-  groups text[];
-  locked text[] := array[]::text[];
-begin
-  candidates := array[]::tid[];
-  passed := 0;
-  enough := false;
-  for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
-    order by l.id desc
-  loop
-    foreach rotating in array array[true, false] loop
-      select count(*) as jobs,
-        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
-        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
-      into front
-      from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
-        limit case when rotating then n - cardinality(candidates) else 1000 end
-      ) r;
-      exit when front.jobs = 0;
-      if front.free is not null then
-        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
-      end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
-      if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
-      else
-        passed := passed + coalesce(cardinality(front.keys), 0);
-        groups := array(
-          select k.key
-          from (
-            select u.key
-            from unnest(front.keys) with ordinality u (key, idx)
-            group by u.key
-            having u.key <> all (locked)
-            order by min(u.idx)
-            offset 0
-          ) k
-          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
-            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
-          limit wanted);
-      end if;
-      if linked then
-        perform _evaluate_group_heads(target, groups);
-      end if;
-      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      candidates := candidates || _interleave_groups(
-        target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
-      if enough then
-        return;
-      end if;
-    end loop;
-  end loop;
-end
-$$;
+return set_config(_setting_name('max_bytes'),
+  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
 
-comment on function _round_robin_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
-
--- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
---
--- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
---         _group_can_start.
--- Raises: nothing.
--- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
---         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
---         whether the scan reached its target (enough). `together` is set for claim_group.
---         Round 2 scans no further than round 1, because the competing claim has usually committed
---         by then. Later rounds widen the scan, but lock only groups that can start a job.
---         Groups are compared by lock key, which is cheaper than comparing text.
-create or replace function _scan_candidates(
-  target queue,
-  n integer,
-  together boolean,
-  round integer,
-  out free bigint[],
-  out groups text[],
-  out shares integer[],
-  out unevaluated bigint[],
-  out passed integer,
-  out enough boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  further constant bigint := greatest(round - 2, 0)::bigint;
-  wanted constant bigint := n + 100 * further * further;
-  max_groups constant integer := case when together then 1 else least(n, 250) end;
-  max_stopped constant bigint := 250 + 250 * further;
-  ready record;
-  keys bigint[] := array[]::bigint[];
-  busy bigint[] := array[]::bigint[];
-  idx integer;
-  tail timestamptz;
-  stopped integer := 0;
-  found bigint := 0::bigint;
-  scanned bigint := 0::bigint;
-begin
-  free := array[]::bigint[];
-  groups := array[]::text[];
-  shares := array[]::integer[];
-  unevaluated := array[]::bigint[];
-  passed := 0;
-  for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
-    from (
-      select distinct l.id
-      from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-      order by l.id desc
-    ) lane
-    left join _watermark(lane.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
-        j.lease_until is not null as runs,
-        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
-      from job j
-      where j.lane_id = lane.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-        and (j.expires_at is null or j.expires_at > clock)
-        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
-      order by j.run_at, j.id
-    ) r
-  loop
-    if ready.runs then
-      -- A running job occupies its group's only slot.
-      busy := busy || ready.key;
-      continue;
-    end if;
-    scanned := scanned + 1;
-    if ready.unevaluated then
-      unevaluated := unevaluated || ready.id;
-    elsif ready.group_key is null then
-      free := free || ready.id;
-      found := found + 1;
-    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      passed := passed + 1;
-    else
-      idx := array_position(keys, ready.key);
-      if idx is null and further > 0 then
-        tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(target, ready.group_key, tail) then
-          busy := busy || ready.key;
-          stopped := stopped + 1;
-          exit when stopped = max_stopped;
-          continue;
-        end if;
-      end if;
-      if idx is null and pg_try_advisory_xact_lock(ready.key) then
-        keys := keys || ready.key;
-        groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[idx] < target.group_limit then
-        shares[idx] := shares[idx] + 1;
-        found := found + 1;
-      else
-        -- The group has reached its limit, or another claim holds its lock.
-        busy := busy || ready.key;
-      end if;
-    end if;
-    exit when found >= wanted
-      or cardinality(groups) >= max_groups
-      or scanned >= n::bigint + 5000;
-  end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
-end
-$$;
-
-comment on function _scan_candidates is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
-
--- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
---
--- Locks:  as _scan_candidates or _round_robin_candidates, _evaluate_deps and _choose_batch.
--- Raises: nothing.
--- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
---         2. Evaluate dependencies.
---         3. Select the next jobs of each group, in a snapshot taken under the group locks.
---         4. For claim_group (`together`), replace the candidates with one batch.
---         5. Under max_bytes, keep only the first candidates.
---         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
---         batch of ungrouped jobs for claim_group is left to the second round.
---         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
---         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
---         _scan_candidates. `more` means that another round may find further jobs.
-create or replace function _select_grouped(
-  target queue,
-  n integer,
-  linked boolean,
-  together boolean,
-  round integer,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out passed integer,
-  out enough boolean,
-  out more boolean
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  front record;
-  ungrouped bigint[];
-  tail timestamptz;
-begin
-  if round = 1 and exists (
-    select from queue_option o
-    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
-  then
-    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
-    free := '{}';
-    candidates := front.candidates;
-    more := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_candidates(target, n, together, round);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    more := front.enough;
-    if cardinality(front.unevaluated) > 0 then
-      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    candidates := case target.group_limit
-      when 1 then _first_in_groups(target, front.groups, tail, clock)
-      else _next_in_groups(
-        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
-    end;
-    if round > 2 or target.group_limit > 1 then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
-      ungrouped := free;
-      free := '{}';
-    end if;
-  end if;
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
-  end if;
-  if n > 1 and _max_bytes() is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
-      free := '{}';
-    end if;
-    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
-  end if;
-  passed := front.passed;
-  enough := front.enough;
-end
-$$;
-
-comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
 
 -- _suspect_delay: returns how long to postpone a suspect that has waited for the given time.
 --
@@ -22902,39 +23209,6 @@ volatile
 return (0.05 + 0.95 * random()) * least(greatest(waited / 4, '1 second'), '5 minutes');
 
 comment on function _suspect_delay is 'Private: returns how long to postpone a suspect that has waited for the given time.';
-
--- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
---
--- Locks:  the job rows (SKIP LOCKED).
--- Raises: nothing.
-create or replace function _try_lock_ready(ctids tid[], n integer, clock timestamptz)
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select x.ctid
-    from unnest(ctids) u (ctid)
-    cross join lateral (
-      select y.ctid
-      from job y
-      where y.ctid = u.ctid
-        and y.run_at <= clock
-        and y.lease_until is null
-        and (y.expires_at is null or y.expires_at > clock)
-      for update skip locked
-    ) x
-    limit n);
-end
-$$;
-
-comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
 -- _version_timeout: returns the visibility timeout in a version of a queue's settings.
 --
@@ -23149,77 +23423,6 @@ comment on function claim is
   'Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups '
   'or limits.';
 
--- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
---
--- Locks:  none.
--- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
--- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
---         A job can be due although the claim was empty, for example while another transaction
---         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
---         It is 1 only once after each claim that made progress, for the same reason. The session
---         settings of _record_progress and _maintain_queue show that.
-create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
-returns integer
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-  polled record;
-  due timestamptz;
-  remaining numeric;
-  progress text;
-  tended text;
-begin
-  if max_ms is null or max_ms < 1 then
-    raise exception 'max_ms must be at least 1'
-      using errcode = '22023', detail = 'max_ms is ' || coalesce(max_ms::text, 'null');
-  end if;
-  if strpos(queue collate "C", '*') > 0 then
-    for polled in select * from poll_queues(array[queue]) loop
-      begin
-        max_ms := least(max_ms, case
-          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
-          else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
-      exception when sqlstate 'JQ001' then
-        null;
-      end;
-    end loop;
-    return max_ms;
-  end if;
-
-  target := _find_queue(queue);
-  progress := _setting_name('progress') || '_' || target.id;
-  tended := _setting_name('tended') || '_' || target.id;
-  if current_setting(tended, true) = '0' then
-    perform set_config(tended, '', false);
-    return 1;
-  end if;
-  due := next_run_at(queue);
-  if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
-    due := least(greatest(due, _limited_until(target)), _next_due(target));
-  end if;
-  remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-  if current_setting(progress, true) = 'on' then
-    perform set_config(progress, '', false);
-    remaining := case when remaining <= 0 then 1 else remaining end;
-  end if;
-  return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
-end
-$$;
-
-comment on function claim_delay_ms is
-  'Returns how many milliseconds to sleep after a claim returned no jobs, unless a notification '
-  'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
-  'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
-  'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
-  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
-  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
-  'notification. * in queue stands for any characters; the result is then the shortest delay of '
-  'the matching queues. Errors: JQ001, 22023.';
-
 -- claim_group: leases up to n consecutive jobs of one group as a batch.
 --
 -- Locks:  as claim.
@@ -23280,139 +23483,6 @@ comment on function claim_group is
   'Leases up to n jobs of one group for a batch handler and returns them in group order. Settle '
   'them in that order. Jobs without a group are batched with each other. The arguments and columns '
   'are as in claim. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
-
--- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
---
--- Locks:  none.
--- Raises: JQ001 if the queue does not exist; 22023 if it is null.
--- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
---         suspended jobs are ignored, as are those for which _blocked_in_group is true.
-create or replace function next_run_at(queue text)
-returns timestamptz
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  clock constant timestamptz := _now();
-begin
-  return least(_next_due(target), (
-    select min(first_job.run_at)
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot()
-          or j.run_at > clock
-          or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and not target.paused
-  ));
-end
-$$;
-
-comment on function next_run_at is
-  'Returns when the queue''s next unclaimed job or schedule tick is due. The time is in the past '
-  'if a job is ready, and null if nothing is pending or the queue is paused. Errors: JQ001, 22023.';
-
--- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
---
--- Locks:  none.
--- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
--- Notes:  Claims also run maintenance, so a queue is due if any task of _maintain_queue may have
---         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
---         An expired job also makes its dead-letter queue due, in case only that has a consumer.
-create or replace function poll_queues(queues text[])
-returns table (ordinal bigint, queue text, due_in interval)
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  pending constant bigint[] := array(
-    select p.queue_id from passed_over p
-    union
-    select unnest(array[e.id,
-      (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
-    from (
-      select _queue_of(j.lane_id) from job j
-      where j.expires_at <= clock order by j.expires_at desc limit 100
-    ) e (id));
-begin
-  perform _check_queue_list(queues);
-  return query
-  select u.ordinal, q.name::text collate "default",
-    case when due.at < 'infinity' then greatest(due.at, clock) - clock end
-  from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
-  cross join lateral (
-    select least(
-      (select min(oldest.run_at)
-       from lane l
-       left join _watermark(l.id) m on m.head <= clock
-       cross join lateral (
-         select j.run_at
-         from job j
-         where j.lane_id = l.id
-           and j.lane_id > 0
-           and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-         order by j.run_at, j.id
-         limit 1
-       ) oldest
-       where l.id between _first_lane(q.id) and _last_lane(q.id)),
-      (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity' and not q.paused
-       order by s.due_at limit 1),
-      (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
-       where d.queue_id = q.id and not d.blocks
-       order by d.dead_at limit 1),
-      (select k.sweep_at from dedup k
-       where k.queue_id = q.id and k.sweep_at is not null
-       order by k.sweep_at limit 1),
-      case when q.id = any (pending) then clock end) as at
-    offset 0
-  ) due;
-end
-$$;
-
-comment on function poll_queues is
-  'Returns the queues that match each name or pattern in queues, where * stands for any '
-  'characters. ordinal is the position in queues; an element without a match has no row. Unless a '
-  'job is added, claiming from the queue is unnecessary for due_in, or indefinitely if that is '
-  'null. Zero means that it has ready or running jobs or needs maintenance. This is much cheaper '
-  'than a claim from each queue. Errors: 22023.';
 
 -- pop: claims and immediately acks up to n jobs, for at-most-once delivery.
 --
@@ -23626,76 +23696,6 @@ comment on function settle_and_claim is
   'payloads and headers exceed about max_bytes. With limits, max_bytes applies to each element. '
   'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
   'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
-
--- wait_begin: registers the session as an idle consumer, so that producers notify it.
---
--- Locks:  the queue's idle lock in shared mode, until wait_end or the end of the session.
--- Raises: JQ001 if the queue does not exist; 22023 if it is null.
--- Notes:  Call wait_begin, LISTEN (once per session), claim again, sleep, and call wait_end. Always
---         poll as well: a producer that tested the lock before wait_begin can commit after that
---         claim without notifying.
---         A rollback undoes LISTEN but not the lock, so run both outside a transaction block. Do
---         not use a pooler in transaction mode, where the lock stays with the server session.
-create or replace function wait_begin(queue text)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target constant queue := _find_queue(queue);
-begin
-  perform pg_advisory_lock_shared(_idle_lock_key(target.id));
-  return _channel(target.id);
-end
-$$;
-
-comment on function wait_begin is
-  'Registers the session as an idle consumer, so that producers of the queue send notifications. '
-  'Returns the channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. '
-  'Errors: JQ001, 22023.';
-
--- wait_end: undoes one wait_begin of this session.
---
--- Locks:  releases the queue's idle lock once.
--- Raises: JQ001 if the queue does not exist; JQ004 without a wait_begin; 22023 for a null queue.
-create or replace function wait_end(queue text)
-returns void
-language plpgsql
-volatile
-security definer
-set search_path from current
-set client_min_messages = error
-as $$
-declare
-  target constant queue := _find_queue(queue);
-begin
-  if not pg_advisory_unlock_shared(_idle_lock_key(target.id)) then
-    raise exception 'this session is not waiting on the queue'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Call wait_begin first, once for each wait_end, in the same session.';
-  end if;
-end
-$$;
-
-comment on function wait_end is
-  'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
-  'Errors: JQ001, JQ004, 22023.';
-
--- _spend_bytes: subtracts a claimed job from _max_bytes, and returns true.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _spend_bytes(payload jsonb, headers jsonb)
-returns boolean
-language sql
-volatile
-return set_config(_setting_name('max_bytes'),
-  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
-
-comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
 
 do $$ begin perform _finish_release(); end $$;
 
