@@ -815,8 +815,8 @@ comment on column replacement.keep_done is 'History retention of a deferred call
 
 -- subscription: the topic patterns to which queues subscribe.
 --
--- _routes searches subscription_words as a trie: patterns with the same leading words form one
--- range. The appended dot keeps `a-b` out of the range of `a`.
+-- _subscribers searches subscription_words as a trie: patterns with the same leading words form
+-- one range. The appended dot keeps `a-b` out of the range of `a`.
 create table subscription (
   queue_id bigint not null,
   pattern text collate "C" not null,
@@ -827,13 +827,27 @@ create table subscription (
 create index subscription_words on subscription ((pattern || '.'));
 
 comment on table subscription is
-  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue. '
-  'set_remote_subscriptions writes the rows of other shards.';
-comment on column subscription.queue_id is
-  'Id of the queue, or _remote_queue_id for the queues of another shard.';
+  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue.';
+comment on column subscription.queue_id is 'Id of the queue.';
 comment on column subscription.pattern is
   'Dot-separated words; * matches one word and # any number of words.';
 comment on column subscription.created_at is 'Database time at subscribe.';
+
+-- remote_subscription: the topic patterns to which queues of other shards subscribe.
+--
+-- _subscribers searches remote_subscription_words in the same way as subscription_words.
+create table remote_subscription (
+  shard integer not null,
+  pattern text collate "C" not null,
+  primary key (shard, pattern)
+);
+
+create index remote_subscription_words on remote_subscription ((pattern || '.'));
+
+comment on table remote_subscription is
+  'Topic patterns of other shards. Written by set_remote_subscriptions.';
+comment on column remote_subscription.shard is 'Number of the shard that has the subscriber.';
+comment on column remote_subscription.pattern is 'As subscription.pattern.';
 
 -- dead_job: complete copies of jobs that failed permanently, kept for the queue's keep_dead.
 create table dead_job (
@@ -2395,31 +2409,6 @@ immutable
 return policy in ('singleton', 'stately', 'exclusive');
 
 comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
-
--- _remote_queue_id: returns the subscription.queue_id that stands for the queues of another shard.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The ids are negative, so no queue has one. _remote_shard is the inverse.
-create or replace function _remote_queue_id(shard integer)
-returns bigint
-language sql
-immutable
-return -1 - shard::bigint;
-
-comment on function _remote_queue_id is 'Private: returns the subscription.queue_id that stands for the queues of another shard.';
-
--- _remote_shard: returns the shard that a subscription.queue_id stands for, or null for a queue.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _remote_shard(queue_id bigint)
-returns integer
-language sql
-immutable
-return case when queue_id < 0 then (-1 - queue_id)::integer end;
-
-comment on function _remote_shard is 'Private: returns the shard that a subscription.queue_id stands for, or null for a queue.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -11424,11 +11413,9 @@ comment on column subscriptions.queue is 'Queue name.';
 comment on column subscriptions.created_at is 'When the subscription was created.';
 
 -- remote_subscriptions: the patterns to which queues of other shards subscribe.
--- It repeats _remote_shard, because the readers of a view cannot execute private functions.
 create or replace view remote_subscriptions as
-select s.pattern, (-1 - s.queue_id)::integer as shard
-from subscription s
-where s.queue_id < 0;
+select r.pattern, r.shard
+from remote_subscription r;
 
 comment on view remote_subscriptions is
   'The patterns to which queues of other shards subscribe, as a router has reported them.';
@@ -12917,9 +12904,9 @@ begin
   if current_setting('application_name') = 'pgq-router' then
     return;
   end if;
-  select _remote_shard(r.queue_id) as shard, r.pattern into example
-  from _routes(topic) r
-  where _remote_shard(r.queue_id) is not null
+  select r.shard, r.pattern into example
+  from _subscribers(topic) r
+  where r.shard is not null
   order by 1, 2;
   if found then
     raise exception 'the topic has subscribers on another shard'
@@ -12933,7 +12920,7 @@ $$;
 
 comment on function _reject_remote_topic is 'Private: rejects a topic with subscribers on other shards, unless a router calls.';
 
--- _routes: returns the subscriptions whose pattern matches a topic.
+-- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12942,8 +12929,9 @@ comment on function _reject_remote_topic is 'Private: rejects a topic with subsc
 --         matches the words before `next_word`. Each step appends the word, appends * for it,
 --         appends # without consuming a word, or consumes a word after a #. A prefix that no
 --         pattern has is discarded.
-create or replace function _routes(topic text)
-returns table (queue_id bigint, pattern text)
+--         A local subscription has a queue_id, and a remote one has a shard.
+create or replace function _subscribers(topic text)
+returns table (queue_id bigint, shard integer, pattern text)
 language plpgsql
 stable
 set search_path from current
@@ -12971,22 +12959,33 @@ begin
         (case when right(w.prefix, 2) = '#.' then w.prefix end, w.next_word + 1)
     ) n (prefix, next_word)
     where n.next_word <= past_end
-      and exists (
-        select from subscription s
-        where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
-        order by s.pattern || '.'
-        offset 0)
+      and (
+        exists (
+          select from subscription s
+          where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
+          order by s.pattern || '.'
+          offset 0)
+        or exists (
+          select from remote_subscription r
+          where r.pattern || '.' >= n.prefix and r.pattern || '.' < left(n.prefix, -1) || '/'
+          order by r.pattern || '.'
+          offset 0))
   )
-  select s.queue_id, s.pattern
+  select s.queue_id, s.shard, s.pattern
   from trie w
   cross join lateral (
-    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.prefix offset 0
+    select x.queue_id, null::integer as shard, x.pattern
+    from subscription x
+    where x.pattern || '.' = w.prefix
+    union all
+    select null, r.shard, r.pattern from remote_subscription r where r.pattern || '.' = w.prefix
+    offset 0
   ) s
   where w.next_word = past_end;
 end
 $$;
 
-comment on function _routes is 'Private: returns the subscriptions whose pattern matches a topic.';
+comment on function _subscribers is 'Private: returns the local and remote subscriptions whose pattern matches a topic.';
 
 -- publish: adds a job to every queue subscribed to a topic, in the caller's transaction.
 --
@@ -13023,6 +13022,7 @@ as $$
 #variable_conflict use_variable
 declare
   queue_ids bigint[];
+  has_remote boolean;
   targets queue[];
   target queue;
   lane bigint;
@@ -13040,8 +13040,9 @@ begin
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
   loop
-    queue_ids := array(select r.queue_id from _routes(topic) r);
-    if _remote_queue_id(0) >= any (queue_ids) then
+    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+    from _subscribers(topic) r;
+    if has_remote then
       perform _reject_remote_topic(topic);
     end if;
     targets := array(
@@ -13119,7 +13120,7 @@ comment on function publish is
 
 -- set_remote_subscriptions: replaces the stored patterns of another shard.
 --
--- Locks:  that shard's rows of subscription.
+-- Locks:  that shard's rows of remote_subscription.
 -- Raises: 22023 for nulls, an invalid pattern, or a shard number that is out of range.
 -- Notes:  Does not call _lock_queue_table, because a move holds that lock while the router calls
 --         this function. The router serializes its own calls.
@@ -13139,10 +13140,10 @@ begin
       using errcode = '22023', detail = format('shard = %s', shard);
   end if;
   perform _check_pattern(p) from unnest(patterns) p;
-  delete from subscription s
-  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
-  insert into subscription (queue_id, pattern, created_at)
-  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  delete from remote_subscription r
+  where r.shard = set_remote_subscriptions.shard and r.pattern <> all (patterns);
+  insert into remote_subscription (shard, pattern)
+  select set_remote_subscriptions.shard, p from unnest(patterns) p order by p
   on conflict do nothing;
 end
 $$;
@@ -13202,7 +13203,7 @@ begin
   perform _check_topic(topic);
   return query
   select q.name, r.pattern
-  from _routes(topic) r
+  from _subscribers(topic) r
   cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
   order by q.name, r.pattern;
 end
@@ -17916,7 +17917,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner', 'moved_jobs',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor']),
@@ -20048,17 +20049,15 @@ comment on function _record_suspects is 'Private: records which of these jobs wi
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
 -- Locks:  none.
--- Raises: 42P01 if a downgrade drops last_sweep while the call waits for it. Given only the OID,
---         setval would raise an internal error.
+-- Raises: nothing.
 create or replace function _record_sweep(unfinished boolean default false)
 returns bigint
 language sql
 volatile
 set search_path from current
 as $$
-  select setval(s.tableoid,
+  select setval('last_sweep',
     floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
-  from last_sweep s
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';

@@ -6,8 +6,7 @@
 -- deadlock_timeout, so a caller that locks in another order is not aborted.
 --
 -- `locks` is an array of {relation, mode}, in locking order. Besides the modes of LOCK TABLE there
--- are `view`, to replace a view, `sequence`, to drop a sequence, and `comment`, which blocks neither
--- readers nor writers.
+-- are `view`, to replace or drop a view, and `comment`, which blocks neither readers nor writers.
 -- A migration of several steps lists the locks of all of them in the setting pgq_install.locks.
 -- That list replaces `locks`, without the relations that do not exist at this step.
 create function _lock_for_migration(locks text[])
@@ -53,9 +52,6 @@ begin
         if item[2] = 'view' then
           -- This changes nothing. LOCK TABLE would also lock the tables that the view reads.
           execute format('alter view %I reset (check_option)', item[1]);
-        elsif item[2] = 'sequence' then
-          -- This changes nothing. LOCK TABLE rejects a sequence.
-          execute format('alter sequence %I set schema %I', item[1], current_schema());
         else
           execute format('lock table %I in %s mode', item[1],
             replace(item[2], 'comment', 'share update exclusive'));

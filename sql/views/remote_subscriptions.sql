@@ -1,9 +1,7 @@
 -- remote_subscriptions: the patterns to which queues of other shards subscribe.
--- It repeats _remote_shard, because the readers of a view cannot execute private functions.
 create or replace view remote_subscriptions as
-select s.pattern, (-1 - s.queue_id)::integer as shard
-from subscription s
-where s.queue_id < 0;
+select r.pattern, r.shard
+from remote_subscription r;
 
 comment on view remote_subscriptions is
   'The patterns to which queues of other shards subscribe, as a router has reported them.';

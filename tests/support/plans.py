@@ -11,6 +11,7 @@ import pytest
 # These tables have no size limit, so no call may scan them in full.
 GROWING = frozenset(
     {"job", "link", "dead_job", "done_job", "dedup", "mark", "lane", "subscription"}
+    | {"remote_subscription"}
 )
 # The conditions that must appear in each index's Index Cond, rather than in a filter.
 BOUNDS = {
@@ -31,6 +32,7 @@ BOUNDS = {
     "dedup_pkey": ("(queue_id = ", "(key "),
     "dedup_sweep": ("(queue_id = ", "(sweep_at "),
     "subscription_words": ("(pattern || ",),
+    "remote_subscription_words": ("(pattern || ",),
     "subscription_pkey": ("(queue_id = ",),
     # Read from either end with a LIMIT, so only the row limit applies.
     "done_job_timezone_idx": (),

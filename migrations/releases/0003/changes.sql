@@ -4353,9 +4353,8 @@ language sql
 volatile
 set search_path from current
 as $$
-  select setval(s.tableoid,
+  select setval('last_sweep',
     floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
-  from last_sweep s
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
@@ -4434,9 +4433,9 @@ begin
   if current_setting('application_name') = 'pgq-router' then
     return;
   end if;
-  select _remote_shard(r.queue_id) as shard, r.pattern into example
-  from _routes(topic) r
-  where _remote_shard(r.queue_id) is not null
+  select r.shard, r.pattern into example
+  from _subscribers(topic) r
+  where r.shard is not null
   order by 1, 2;
   if found then
     raise exception 'the topic has subscribers on another shard'
@@ -4494,22 +4493,6 @@ begin
   end if;
 end
 $$;
-
-create or replace function _remote_queue_id(shard integer)
-returns bigint
-language sql
-immutable
-return -1 - shard::bigint;
-
-comment on function _remote_queue_id is 'Private: returns the subscription.queue_id that stands for the queues of another shard.';
-
-create or replace function _remote_shard(queue_id bigint)
-returns integer
-language sql
-immutable
-return case when queue_id < 0 then (-1 - queue_id)::integer end;
-
-comment on function _remote_shard is 'Private: returns the shard that a subscription.queue_id stands for, or null for a queue.';
 
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
@@ -5638,7 +5621,7 @@ as $$
           'replacement_seq_seq']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
-          'schedule_declaration', 'schedule_owner', 'moved_jobs',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor']),
@@ -5673,6 +5656,63 @@ begin
   on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
 end
 $$;
+
+create or replace function _subscribers(topic text)
+returns table (queue_id bigint, shard integer, pattern text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  words constant text[] := string_to_array(topic, '.');
+  past_end constant integer := cardinality(words) + 1;
+begin
+  return query
+  with recursive trie (prefix, next_word) as (
+    select '' collate "C", 1
+    union
+    select n.prefix, n.next_word
+    from trie w
+    cross join lateral (
+      values
+        (w.prefix || words[w.next_word] collate "C" || '.', w.next_word + 1),
+        (w.prefix || '*.', w.next_word + 1),
+        (w.prefix || '#.', w.next_word),
+        (case when right(w.prefix, 2) = '#.' then w.prefix end, w.next_word + 1)
+    ) n (prefix, next_word)
+    where n.next_word <= past_end
+      and (
+        exists (
+          select from subscription s
+          where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
+          order by s.pattern || '.'
+          offset 0)
+        or exists (
+          select from remote_subscription r
+          where r.pattern || '.' >= n.prefix and r.pattern || '.' < left(n.prefix, -1) || '/'
+          order by r.pattern || '.'
+          offset 0))
+  )
+  select s.queue_id, s.shard, s.pattern
+  from trie w
+  cross join lateral (
+    select x.queue_id, null::integer as shard, x.pattern
+    from subscription x
+    where x.pattern || '.' = w.prefix
+    union all
+    select null, r.shard, r.pattern from remote_subscription r where r.pattern || '.' = w.prefix
+    offset 0
+  ) s
+  where w.next_word = past_end;
+end
+$$;
+
+comment on function _subscribers is 'Private: returns the local and remote subscriptions whose pattern matches a topic.';
 
 create or replace function _successor(job_id bigint)
 returns bigint
@@ -7798,6 +7838,7 @@ as $$
 #variable_conflict use_variable
 declare
   queue_ids bigint[];
+  has_remote boolean;
   targets queue[];
   target queue;
   lane bigint;
@@ -7815,8 +7856,9 @@ begin
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
   loop
-    queue_ids := array(select r.queue_id from _routes(topic) r);
-    if _remote_queue_id(0) >= any (queue_ids) then
+    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+    from _subscribers(topic) r;
+    if has_remote then
       perform _reject_remote_topic(topic);
     end if;
     targets := array(
@@ -8284,10 +8326,10 @@ begin
       using errcode = '22023', detail = format('shard = %s', shard);
   end if;
   perform _check_pattern(p) from unnest(patterns) p;
-  delete from subscription s
-  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
-  insert into subscription (queue_id, pattern, created_at)
-  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  delete from remote_subscription r
+  where r.shard = set_remote_subscriptions.shard and r.pattern <> all (patterns);
+  insert into remote_subscription (shard, pattern)
+  select set_remote_subscriptions.shard, p from unnest(patterns) p order by p
   on conflict do nothing;
 end
 $$;
@@ -8603,7 +8645,7 @@ begin
   perform _check_topic(topic);
   return query
   select q.name, r.pattern
-  from _routes(topic) r
+  from _subscribers(topic) r
   cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
   order by q.name, r.pattern;
 end
@@ -8638,16 +8680,15 @@ comment on sequence sweep_cursor is 'Where the next sweep starts. Written by swe
 
 comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
 
+comment on table remote_subscription is
+  'Topic patterns of other shards. Written by set_remote_subscriptions.';
+
 comment on table replacement is
   'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
 
 comment on table schedule_declaration is 'Lists of schedules. Written by declare_schedules.';
 
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
-
-comment on table subscription is
-  'Topic subscriptions. Inserted by subscribe; deleted by unsubscribe and drop_queue. '
-  'set_remote_subscriptions writes the rows of other shards.';
 
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
 
@@ -8665,10 +8706,13 @@ comment on column moved_jobs.moved_at is 'Database time of the move.';
 
 comment on column moved_jobs.shard is 'Number of the shard that received the jobs.';
 
+comment on column remote_subscription.pattern is 'As subscription.pattern.';
+
+comment on column remote_subscription.shard is 'Number of the shard that has the subscriber.';
+
 create or replace view remote_subscriptions as
-select s.pattern, (-1 - s.queue_id)::integer as shard
-from subscription s
-where s.queue_id < 0;
+select r.pattern, r.shard
+from remote_subscription r;
 
 comment on column remote_subscriptions.pattern is 'Topic pattern.';
 
@@ -8707,9 +8751,6 @@ comment on column schedule_owner.schedule is 'Name of the schedule.';
 comment on column schedule_owner.state is
   'declared, undeclared if the application no longer lists the schedule, or pruned.';
 
-comment on column subscription.queue_id is
-  'Id of the queue, or _remote_queue_id for the queues of another shard.';
-
 comment on function _batch_items is null;
 
 comment on function _enqueue_items is null;
@@ -8738,6 +8779,8 @@ comment on function _resolve_dedup is null;
 
 comment on function _restore_lanes is null;
 
+comment on function _routes is null;
+
 drop function _batch_items;
 
 drop function _enqueue_items;
@@ -8765,3 +8808,5 @@ drop function _repair_links;
 drop function _resolve_dedup;
 
 drop function _restore_lanes;
+
+drop function _routes;

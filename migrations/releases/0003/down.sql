@@ -2,20 +2,11 @@
 
 do $$
 begin
-  perform _lock_for_migration('{
-    {job, comment}, {replacement, comment}, {access_grant, share row exclusive},
-    {last_sweep, sequence}, {moved_jobs, access exclusive}, {subscription, comment},
-    {schedule_declaration, access exclusive}, {schedule_owner, access exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {replacement, comment},
+    {access_grant, share row exclusive}, {remote_subscriptions, view}}');
 end $$;
 
--- After the definitions.
-
--- Release 0002 would not keep the patterns of other shards up to date.
-delete from subscription where queue_id < 0;
-
-drop table moved_jobs;
-drop sequence last_sweep, sweep_cursor;
-drop table schedule_declaration, schedule_owner;
-
 -- At the next downgrade.
+drop table if exists moved_jobs, remote_subscription, schedule_declaration, schedule_owner;
+drop sequence if exists last_sweep, sweep_cursor;
 drop type if exists job_request;

@@ -3,13 +3,14 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment},
-    {subscription, comment}, {access_grant, share row exclusive}}');
+    {access_grant, share row exclusive}}');
 end $$;
 
-create sequence last_sweep minvalue -9223372036854775807 start 0;
-create sequence sweep_cursor minvalue -9223372036854775807 start 0;
+-- A downgrade keeps the following objects for running calls, so they may exist.
+create sequence if not exists last_sweep minvalue -9223372036854775807 start 0;
+create sequence if not exists sweep_cursor minvalue -9223372036854775807 start 0;
 
-create table schedule_declaration (
+create table if not exists schedule_declaration (
   application text collate "C" not null,
   digest bytea not null,
   outline bytea not null,
@@ -20,7 +21,7 @@ create table schedule_declaration (
   primary key (application, digest)
 );
 
-create table schedule_owner (
+create table if not exists schedule_owner (
   schedule text collate "C" primary key,
   application text collate "C" not null,
   queues text[] collate "C",
@@ -29,7 +30,7 @@ create table schedule_owner (
   changed_at timestamptz not null
 );
 
-create table moved_jobs (
+create table if not exists moved_jobs (
   first_id bigint not null,
   last_id bigint primary key,
   moved_at timestamptz not null,
@@ -37,7 +38,19 @@ create table moved_jobs (
   job_ids bigint[] not null
 );
 
--- A downgrade keeps this type for running calls.
+create table if not exists remote_subscription (
+  shard integer not null,
+  pattern text collate "C" not null,
+  primary key (shard, pattern)
+);
+
+create index if not exists remote_subscription_words on remote_subscription ((pattern || '.'));
+
+-- Release 0002 has not kept these rows up to date since the downgrade.
+delete from remote_subscription;
+delete from schedule_declaration;
+delete from schedule_owner;
+
 do $$
 begin
   if to_regtype('job_request') is null then
@@ -78,7 +91,7 @@ begin
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from (
       values ('last_sweep'::regclass, 'timeline'::regclass), ('sweep_cursor', 'timeline'),
-        ('moved_jobs', 'queue'),
+        ('moved_jobs', 'queue'), ('remote_subscription', 'subscription'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule')
     ) t (added, model)
     join pg_class c on c.oid = t.model

@@ -16,9 +16,9 @@ begin
   if current_setting('application_name') = 'pgq-router' then
     return;
   end if;
-  select _remote_shard(r.queue_id) as shard, r.pattern into example
-  from _routes(topic) r
-  where _remote_shard(r.queue_id) is not null
+  select r.shard, r.pattern into example
+  from _subscribers(topic) r
+  where r.shard is not null
   order by 1, 2;
   if found then
     raise exception 'the topic has subscribers on another shard'

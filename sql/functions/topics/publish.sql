@@ -33,6 +33,7 @@ as $$
 #variable_conflict use_variable
 declare
   queue_ids bigint[];
+  has_remote boolean;
   targets queue[];
   target queue;
   lane bigint;
@@ -50,8 +51,9 @@ begin
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
   loop
-    queue_ids := array(select r.queue_id from _routes(topic) r);
-    if _remote_queue_id(0) >= any (queue_ids) then
+    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+    from _subscribers(topic) r;
+    if has_remote then
       perform _reject_remote_topic(topic);
     end if;
     targets := array(

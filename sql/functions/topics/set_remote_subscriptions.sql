@@ -1,6 +1,6 @@
 -- set_remote_subscriptions: replaces the stored patterns of another shard.
 --
--- Locks:  that shard's rows of subscription.
+-- Locks:  that shard's rows of remote_subscription.
 -- Raises: 22023 for nulls, an invalid pattern, or a shard number that is out of range.
 -- Notes:  Does not call _lock_queue_table, because a move holds that lock while the router calls
 --         this function. The router serializes its own calls.
@@ -20,10 +20,10 @@ begin
       using errcode = '22023', detail = format('shard = %s', shard);
   end if;
   perform _check_pattern(p) from unnest(patterns) p;
-  delete from subscription s
-  where s.queue_id = _remote_queue_id(shard) and s.pattern <> all (patterns);
-  insert into subscription (queue_id, pattern, created_at)
-  select _remote_queue_id(shard), p, _now() from unnest(patterns) p order by p
+  delete from remote_subscription r
+  where r.shard = set_remote_subscriptions.shard and r.pattern <> all (patterns);
+  insert into remote_subscription (shard, pattern)
+  select set_remote_subscriptions.shard, p from unnest(patterns) p order by p
   on conflict do nothing;
 end
 $$;

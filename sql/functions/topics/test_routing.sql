@@ -14,7 +14,7 @@ begin
   perform _check_topic(topic);
   return query
   select q.name, r.pattern
-  from _routes(topic) r
+  from _subscribers(topic) r
   cross join lateral (select v.name from queue v where v.id = r.queue_id and v.current offset 0) q
   order by q.name, r.pattern;
 end

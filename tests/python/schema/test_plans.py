@@ -483,6 +483,7 @@ def test_the_calls_exercise_every_index(admin):
         "dedup by dedup_sweep",
         "subscription by subscription_words",
         "subscription by subscription_pkey",
+        "remote_subscription by remote_subscription_words",
         "done_job by done_job_pkey",
         "done_job by done_job_timezone_idx",
         "done_job by done_job_queue_id_done_at_idx",

@@ -67,6 +67,10 @@ def subscribed(admin):
         " from generate_series(1, %s) n",
         [["orders.N.paid", "orders.*.N", "N.#", "#.N", "*.N.#.x"], SUBSCRIPTIONS],
     )
+    admin.execute(
+        "select pgq_sql.set_remote_subscriptions(1, array_agg('orders.' || n || '.sent'))"
+        " from generate_series(1, 500) n"
+    )
     return admin
 
 

@@ -1,4 +1,4 @@
--- _routes: returns the subscriptions whose pattern matches a topic.
+-- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -7,8 +7,9 @@
 --         matches the words before `next_word`. Each step appends the word, appends * for it,
 --         appends # without consuming a word, or consumes a word after a #. A prefix that no
 --         pattern has is discarded.
-create or replace function _routes(topic text)
-returns table (queue_id bigint, pattern text)
+--         A local subscription has a queue_id, and a remote one has a shard.
+create or replace function _subscribers(topic text)
+returns table (queue_id bigint, shard integer, pattern text)
 language plpgsql
 stable
 set search_path from current
@@ -36,16 +37,27 @@ begin
         (case when right(w.prefix, 2) = '#.' then w.prefix end, w.next_word + 1)
     ) n (prefix, next_word)
     where n.next_word <= past_end
-      and exists (
-        select from subscription s
-        where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
-        order by s.pattern || '.'
-        offset 0)
+      and (
+        exists (
+          select from subscription s
+          where s.pattern || '.' >= n.prefix and s.pattern || '.' < left(n.prefix, -1) || '/'
+          order by s.pattern || '.'
+          offset 0)
+        or exists (
+          select from remote_subscription r
+          where r.pattern || '.' >= n.prefix and r.pattern || '.' < left(n.prefix, -1) || '/'
+          order by r.pattern || '.'
+          offset 0))
   )
-  select s.queue_id, s.pattern
+  select s.queue_id, s.shard, s.pattern
   from trie w
   cross join lateral (
-    select x.queue_id, x.pattern from subscription x where x.pattern || '.' = w.prefix offset 0
+    select x.queue_id, null::integer as shard, x.pattern
+    from subscription x
+    where x.pattern || '.' = w.prefix
+    union all
+    select null, r.shard, r.pattern from remote_subscription r where r.pattern || '.' = w.prefix
+    offset 0
   ) s
   where w.next_word = past_end;
 end
