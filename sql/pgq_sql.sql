@@ -19082,14 +19082,15 @@ comment on function _check_move is 'Private: returns the ids of queues that can 
 -- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; the rows of the jobs; as _delete_side_rows and drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
 -- Raises: as drop_queue.
--- Notes:  `deleted` counts the live and dead jobs up to last_job_id, which the other copy has too.
---         Later jobs may exist only here, so they stay as dead jobs; `kept` counts them.
+-- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
+--         counts the live and dead jobs that still have one of them. A job that was added, replaced
+--         or restored since may exist only here, so it stays as a dead job; `kept` counts these.
 --         new_shard is null if the move is being undone.
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
-  last_job_id bigint,
+  copied bigint[],
   new_shard integer
 )
 returns table (deleted bigint, kept bigint)
@@ -19109,13 +19110,16 @@ begin
   from lane l
   where _queue_of(l.id) = any (queue_ids);
 
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
   with live as (
-    delete from job j using unnest(queue_ids) q (id)
-    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-      and j.id <= last_job_id
-    returning j.id
+    delete from job j where j.id = any (unfinished) returning j.id
   ), dead as (
-    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+    delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
   ), legacy as (
@@ -19259,14 +19263,37 @@ $$;
 
 comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
 
--- _lock_for_move: locks the schedules and the live and dead jobs of queues, and counts the jobs.
+-- _job_digest: returns a hash by which a move recognizes a job that it has copied.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The id is not enough, because a replacement keeps it. Only a job with a dedup key can be
+--         replaced, and a debounce keeps enqueued_at too. A job keeps its hash when it dies.
+--         The router stores these hashes until a move has ended, so later releases must compute the
+--         same values. So must router/_move_shard_0002.py.
+create or replace function _job_digest(
+  job_id bigint,
+  enqueued_at timestamptz,
+  dedup_key text,
+  due_at timestamptz,
+  headers jsonb,
+  payload jsonb
+)
+returns bigint
+language sql
+stable
+return hashtextextended(concat_ws(' ', job_id, extract(epoch from enqueued_at),
+  case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end), 0);
+
+comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
+
+-- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
 --
 -- Locks:  the rows of schedule, dead_job and job.
 -- Raises: nothing.
--- Notes:  A tick that fired after this call would be missing from the copy. A job that is added
---         later has an id above last_job_id.
+-- Notes:  A tick that fired after this call would be missing from the copy.
 create or replace function _lock_for_move(queue_ids bigint[])
-returns table (jobs bigint, last_job_id bigint)
+returns table (job_id bigint, digest bigint)
 language plpgsql
 volatile
 set search_path from current
@@ -19278,19 +19305,24 @@ begin
   for update;
   return query
   with dead as (
-    select d.id from dead_job d where d.queue_id = any (queue_ids) order by d.id for update
+    select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
+    from dead_job d
+    where d.queue_id = any (queue_ids)
+    order by d.id
+    for update
   ), live as (
-    select j.id
+    select j.id, _job_digest(
+      j.id, j.enqueued_at, j.dedup_key, coalesce(j.resume_at, j.run_at), j.headers, j.payload)
     from unnest(queue_ids) q (id)
     join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
     order by j.id
     for update of j
   )
-  select count(*), coalesce(max(u.id), 0) from (table dead union all table live) u;
+  table dead union all table live;
 end
 $$;
 
-comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and counts the jobs.';
+comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
 
 -- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
 --

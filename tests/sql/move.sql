@@ -22,12 +22,12 @@ select dead_letter(job_id, token, 'why') from claim('q', 'w');
 select job_id as live from enqueue('q', '2', options => '{"external_id": "e"}') \gset
 select job_id as other from enqueue('stays') \gset
 select _check_move('{q,letters}') as ids, _export_schedules('{q,letters}') as schedules \gset
-select results_eq(format('select * from _lock_for_move(%L)', :'ids'),
-  format('values (2::bigint, %s::bigint)', :live));
+select array_agg(digest) as copied, max(job_id) as last from _lock_for_move(:'ids') \gset
+select is(array[cardinality(:'copied'::bigint[]), :last], array[2, :live]);
 select throws_ok(format('select _import_schedules(%L)', :'schedules'), 'JQ004');
 
 select enqueue('q', '3');
-select results_eq(format('select * from _delete_moved_queues(%L, %s, 7)', :'ids', :live),
+select results_eq(format('select * from _delete_moved_queues(%L, %L, 7)', :'ids', :'copied'),
   'values (2::bigint, 1::bigint)');
 select results_eq('select payload, reason from dead_jobs',
   $$values ('3'::jsonb, 'queue dropped')$$, 'a job that was not copied is kept');

@@ -1320,7 +1320,7 @@ $$;
 
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
-  last_job_id bigint,
+  copied bigint[],
   new_shard integer
 )
 returns table (deleted bigint, kept bigint)
@@ -1340,13 +1340,16 @@ begin
   from lane l
   where _queue_of(l.id) = any (queue_ids);
 
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
   with live as (
-    delete from job j using unnest(queue_ids) q (id)
-    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-      and j.id <= last_job_id
-    returning j.id
+    delete from job j where j.id = any (unfinished) returning j.id
   ), dead as (
-    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+    delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
   ), legacy as (
@@ -3025,6 +3028,22 @@ $$;
 
 comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
 
+create or replace function _job_digest(
+  job_id bigint,
+  enqueued_at timestamptz,
+  dedup_key text,
+  due_at timestamptz,
+  headers jsonb,
+  payload jsonb
+)
+returns bigint
+language sql
+stable
+return hashtextextended(concat_ws(' ', job_id, extract(epoch from enqueued_at),
+  case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end), 0);
+
+comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
+
 create or replace function _job_of_dead(dead dead_job, out j job)
 language plpgsql
 immutable
@@ -3203,7 +3222,7 @@ return nullif(j.lease_until, j.enqueued_at);
 comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
 
 create or replace function _lock_for_move(queue_ids bigint[])
-returns table (jobs bigint, last_job_id bigint)
+returns table (job_id bigint, digest bigint)
 language plpgsql
 volatile
 set search_path from current
@@ -3215,19 +3234,24 @@ begin
   for update;
   return query
   with dead as (
-    select d.id from dead_job d where d.queue_id = any (queue_ids) order by d.id for update
+    select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
+    from dead_job d
+    where d.queue_id = any (queue_ids)
+    order by d.id
+    for update
   ), live as (
-    select j.id
+    select j.id, _job_digest(
+      j.id, j.enqueued_at, j.dedup_key, coalesce(j.resume_at, j.run_at), j.headers, j.payload)
     from unnest(queue_ids) q (id)
     join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
     order by j.id
     for update of j
   )
-  select count(*), coalesce(max(u.id), 0) from (table dead union all table live) u;
+  table dead union all table live;
 end
 $$;
 
-comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and counts the jobs.';
+comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
 
 create or replace function _lock_limit_usage(target queue)
 returns throttle

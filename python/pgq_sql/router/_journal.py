@@ -23,9 +23,9 @@ class Entry:
     source: int
     target: int
     source_queue_ids: list[int]
-    source_last_job_id: int | None
+    source_jobs: list[int] | None
     target_queue_ids: list[int] | None
-    target_last_job_id: int | None
+    target_jobs: list[int] | None
     counts: dict[str, int] | None
     routed: bool
 
@@ -54,14 +54,14 @@ def record_copy(
     conn: Connection,
     entry_id: int,
     target_queue_ids: list[int],
-    last_job_ids: tuple[int, int],
+    digests: tuple[list[int], list[int]],
     counts: dict[str, int],
 ) -> None:
     """Record what both copies contain, before the one on the target commits."""
     update = """update unfinished_move
-        set (target_queue_ids, source_last_job_id, target_last_job_id, counts) = (%s, %s, %s, %s)
+        set (target_queue_ids, source_jobs, target_jobs, counts) = (%s, %s, %s, %s)
         where id = %s"""
-    values = [target_queue_ids, *last_job_ids, Jsonb(counts), entry_id]
+    values = [target_queue_ids, *digests, Jsonb(counts), entry_id]
     _require_entry(conn.execute(update, values).rowcount)
 
 

@@ -44,7 +44,7 @@ class RecoveredMove:
     finished: bool
     """False if the move was undone."""
     dead_jobs: int
-    """The number of jobs that were added to the other copy, and are now dead jobs on its shard."""
+    """The number of jobs that were added or replaced in the other copy, and are now dead there."""
 
 
 def move(
@@ -157,28 +157,28 @@ class _Cluster:
         """Resume the copy that the route names, and delete the other if it exists."""
         if entry.routed:
             home, other, new_shard = entry.target, entry.source, entry.target
-            ids, last_job_id = entry.source_queue_ids, entry.source_last_job_id
+            ids, copied = entry.source_queue_ids, entry.source_jobs
         else:
             home, other, new_shard = entry.source, entry.target, None
-            ids, last_job_id = entry.target_queue_ids or [], entry.target_last_job_id
+            ids, copied = entry.target_queue_ids or [], entry.target_jobs
         kept = 0
         self.share_patterns(home)
         with self.router() as router:
             with self.shard(router, home) as routed:
                 for queue in routed.existing(entry.paused):
                     routed.client.resume_queue(queue, conn=routed.conn)
-            if last_job_id is not None:
+            if copied is not None:
                 with self.shard(router, other) as stale:
                     if ids := stale.remaining(entry.queues, ids):
-                        _, kept = stale.delete(ids, last_job_id, new_shard)
+                        _, kept = stale.delete(ids, copied, new_shard)
             self.share_patterns(other)
             _journal.end(router, entry.id)
         if kept:
             self.warn(
-                f"jobs were added on shard {other} after the move was interrupted ({kept}). They"
-                ' remain there as dead jobs with the reason "queue dropped". Those of schedules,'
-                " and those published through the router, can be duplicates of jobs on shard"
-                f" {home}, so check them before you redrive them."
+                f"jobs were added or replaced on shard {other} after the move was interrupted"
+                f' ({kept}). They remain there as dead jobs with the reason "queue dropped". Those'
+                " of schedules, and those published through the router, can be duplicates of jobs"
+                f" on shard {home}, so check them before you redrive them."
             )
         return RecoveredMove(entry.queues, home, entry.routed, kept)
 
@@ -289,7 +289,7 @@ class _Move:
                 )
             time.sleep(0.1)
 
-    def _lock(self, old: MoveShard, ids: list[int]) -> tuple[int, int]:
+    def _lock(self, old: MoveShard, ids: list[int]) -> list[int]:
         """Lock the jobs when none is running. A claim from before the pause may commit late."""
         while True:
             with old.conn.transaction():
@@ -304,24 +304,24 @@ class _Move:
         for queue in self.queues:
             if old.client.pause_queue(queue, conn=old.conn):
                 raise InvalidState(f'nothing was moved because queue "{queue}" was resumed')
-        jobs, last_job_id = self._lock(old, ids)
+        copied = self._lock(old, ids)
         # An export would lose the time at which a lease expired, and whether a limit ended it.
         if old.recover_leases(self.queues):
-            jobs, last_job_id = old.lock(ids)
+            copied = old.lock(ids)
         with old.export(self.queues) as lines:
             self.counts = new.client.import_jobs(lines, conn=new.conn)
         new.import_schedules(old.export_schedules(self.queues))
         for pattern, queue in old.subscriptions(self.queues):
             new.client.subscribe(pattern=pattern, queue=queue, conn=new.conn)
-        if old.delete(ids, last_job_id, self.target) != (jobs, 0):
+        if old.delete(ids, copied, self.target) != (len(copied), 0):
             raise InvalidState(
                 "nothing was moved because jobs were added on the shard during the copy",
                 hint="Stop the producers that do not use the router.",
             )
         new_ids = new.check(self.queues)
-        last_job_ids = last_job_id, new.lock(new_ids)[1]
+        digests = copied, new.lock(new_ids)
         with self.cluster.router() as journal:
-            _journal.record_copy(journal, entry_id, new_ids, last_job_ids, self.counts)
+            _journal.record_copy(journal, entry_id, new_ids, digests, self.counts)
 
 
 def _checks_topics(router: Connection) -> bool:

@@ -48,11 +48,9 @@ class MoveShard:
         """Block changes to queues, reject queues that cannot move, and return their ids."""
         return list(value(self.conn, "select _check_move(%s)", queues))
 
-    def lock(self, ids: list[int]) -> tuple[int, int]:
-        """Lock the schedules and unfinished jobs. Return the number of jobs and the highest id."""
-        call = "select jobs, last_job_id from _lock_for_move(%s)"
-        ((jobs, last_job_id),) = self.conn.execute(call, [ids])
-        return jobs, last_job_id
+    def lock(self, ids: list[int]) -> list[int]:
+        """Lock the schedules and unfinished jobs, and return the digests of the jobs."""
+        return list(value(self.conn, "select array(select digest from _lock_for_move(%s))", ids))
 
     def export_schedules(self, queues: list[str]) -> Schedules:
         """Return the schedules of the queues."""
@@ -62,10 +60,10 @@ class MoveShard:
         """Store the schedules of another shard."""
         self.conn.execute("select _import_schedules(%s)", [Jsonb(schedules)])
 
-    def delete(self, ids: list[int], last_job_id: int, new_shard: int | None) -> tuple[int, int]:
-        """Drop the queues. Return the numbers of deleted jobs and of later ones, which are dead."""
-        call = "select deleted, kept from _delete_moved_queues(%s, %s, %s)"
-        ((deleted, kept),) = self.conn.execute(call, [ids, last_job_id, new_shard])
+    def delete(self, ids: list[int], copied: list[int], new_shard: int | None) -> tuple[int, int]:
+        """Drop the queues. Count the copied jobs, which are deleted, and the others, now dead."""
+        call = "select deleted, kept from _delete_moved_queues(%s, %s::bigint[], %s)"
+        ((deleted, kept),) = self.conn.execute(call, [ids, copied, new_shard])
         return deleted, kept
 
     def existing(self, queues: list[str]) -> list[str]:

@@ -1,6 +1,9 @@
 """Stands in for the functions of sql/functions/move/ on a shard of release 0002, which lacks them.
 
-Only this module names private tables. That release is frozen, so its statements never change.
+Package 0.2 moves queues between such shards, and this package must do the same: it may be installed
+before the shards are migrated, and it stays after a downgrade. The public functions of 0002 can
+neither lock a queue's jobs nor copy a schedule's next tick, so this module, and no other, names
+private tables. That release is frozen, so the tables cannot change.
 """
 
 from __future__ import annotations
@@ -16,10 +19,18 @@ _SPLIT_DEAD_LETTERS = """
 _LOCK_SCHEDULES = """
     select from schedule
     where queue in (select name from queue where id = any (%(ids)s) and current) for update"""
+# The hash is that of _job_digest, because a shard can be migrated before a move is recovered.
 _LOCK_JOBS = """
-    with dead as (select id from dead_job where queue_id = any (%(ids)s) order by id for update),
-      live as (select id from job where _queue_of(lane_id) = any (%(ids)s) order by id for update)
-    select count(*), coalesce(max(id), 0) from (table dead union all table live) u"""
+    with dead as (
+        select id, enqueued_at, dedup_key, run_at, headers, payload
+        from dead_job where queue_id = any (%(ids)s) order by id for update),
+      live as (
+        select id, enqueued_at, dedup_key, coalesce(resume_at, run_at), headers, payload
+        from job where _queue_of(lane_id) = any (%(ids)s) order by id for update)
+    select hashtextextended(concat_ws(' ', id, extract(epoch from enqueued_at), case
+      when dedup_key is not null then concat(extract(epoch from run_at), headers, payload) end), 0),
+      id
+    from (table dead union all table live) u"""
 _EXPORT_SCHEDULES = """
     with moved as (select s.name, s::text as line from schedule s where s.queue = any (%s))
     select jsonb_build_object('schedule', array(select line from moved), 'schedule_option', array(
@@ -42,9 +53,8 @@ _DETACH = (
     "update queue set dead_letter_queue_id = null where id = any (%(ids)s)",
 )
 _DELETE_JOBS = """
-    with live as (
-        delete from job where _queue_of(lane_id) = any (%(ids)s) and id <= %(last)s returning id),
-      dead as (delete from dead_job where queue_id = any (%(ids)s) and id <= %(last)s returning id),
+    with live as (delete from job where id = any (%(jobs)s::bigint[]) returning id),
+      dead as (delete from dead_job where id = any (%(jobs)s::bigint[]) returning id),
       done as (delete from done_job where queue_id = any (%(ids)s) returning id),
       legacy as (delete from done_job_legacy where queue_id = any (%(ids)s)),
       unfinished as (table live union all table dead),
@@ -70,10 +80,9 @@ class MoveShard0002(MoveShard):
             raise InvalidState(split, hint="Move both queues together.")
         return ids
 
-    def lock(self, ids: list[int]) -> tuple[int, int]:
+    def lock(self, ids: list[int]) -> list[int]:
         self.conn.execute(_LOCK_SCHEDULES, {"ids": ids})
-        ((jobs, last_job_id),) = self.conn.execute(_LOCK_JOBS, {"ids": ids})
-        return jobs, last_job_id
+        return [digest for digest, _ in self.conn.execute(_LOCK_JOBS, {"ids": ids})]
 
     def export_schedules(self, queues: list[str]) -> Schedules:
         return dict(value(self.conn, _EXPORT_SCHEDULES, queues))
@@ -82,11 +91,13 @@ class MoveShard0002(MoveShard):
         for statement in _IMPORT_SCHEDULES:
             self.conn.execute(statement, schedules)
 
-    def delete(self, ids: list[int], last_job_id: int, new_shard: int | None) -> tuple[int, int]:
+    def delete(self, ids: list[int], copied: list[int], new_shard: int | None) -> tuple[int, int]:
         del new_shard
-        values = {"ids": ids, "last": last_job_id}
+        values = {"ids": ids}
         for statement in _DETACH:
             self.conn.execute(statement, values)
+        job_ids = dict(self.conn.execute(_LOCK_JOBS, values).fetchall())
+        values["jobs"] = [job_ids[digest] for digest in copied if digest in job_ids]
         ((deleted,),) = self.conn.execute(_DELETE_JOBS, values)
         for statement in _DROP:
             self.conn.execute(statement, values)

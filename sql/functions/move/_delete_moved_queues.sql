@@ -1,14 +1,15 @@
 -- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
 --
 -- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; the rows of the jobs; as _delete_side_rows and drop_queue.
+--         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
 -- Raises: as drop_queue.
--- Notes:  `deleted` counts the live and dead jobs up to last_job_id, which the other copy has too.
---         Later jobs may exist only here, so they stay as dead jobs; `kept` counts them.
+-- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
+--         counts the live and dead jobs that still have one of them. A job that was added, replaced
+--         or restored since may exist only here, so it stays as a dead job; `kept` counts these.
 --         new_shard is null if the move is being undone.
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
-  last_job_id bigint,
+  copied bigint[],
   new_shard integer
 )
 returns table (deleted bigint, kept bigint)
@@ -28,13 +29,16 @@ begin
   from lane l
   where _queue_of(l.id) = any (queue_ids);
 
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
   with live as (
-    delete from job j using unnest(queue_ids) q (id)
-    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-      and j.id <= last_job_id
-    returning j.id
+    delete from job j where j.id = any (unfinished) returning j.id
   ), dead as (
-    delete from dead_job d where d.queue_id = any (queue_ids) and d.id <= last_job_id returning d.id
+    delete from dead_job d where d.id = any (unfinished) returning d.id
   ), done as (
     delete from done_job d where d.queue_id = any (queue_ids) returning d.id
   ), legacy as (

@@ -19,7 +19,7 @@ CALLS = {
     DECLARE: "schedule",
     "select publish('t') = 1": "subscription",
     """select deleted = 1 from _delete_moved_queues(
-        '{2}', 1, 1)""": "dead_job",
+        '{2}', array(select digest from _lock_for_move('{2}')), 1)""": "dead_job",
 }
 STORAGE = """
     select oid from pg_class where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v'"""

@@ -13,6 +13,7 @@ from pgq_sql import Client, InvalidState, JobMoved, ResultNotKept, router
 from pgq_sql._schema._install import migrate
 from pgq_sql.router._move import _Move
 from pgq_sql.router._move_shard import MoveShard
+from pgq_sql.router._move_shard_0002 import MoveShard0002
 from support.cli import pgq, pgq_json
 from support.fixtures import dbname_of
 
@@ -81,6 +82,12 @@ def deletion_on(cluster, shard):
     )
 
 
+def change_of_route(cluster):
+    """Select the commit that routes the queues to the target."""
+    name, routed = dbname_of(cluster.dsn), "select from pgq_sql.unfinished_move where routed"
+    return lambda conn: conn.info.dbname == name and conn.execute(routed).rowcount
+
+
 def downgrade(cluster, *shards):
     for shard in shards:
         migrate(cluster.shards[shard], to="0002", downgrade=True)
@@ -125,6 +132,47 @@ def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster, older):
     assert ["dead jobs" in each and "can be duplicates" in each for each in warnings] == [True]
     router.move(cluster.dsn, QUEUES, 1)
     assert (state(cluster, 1)[:4], state(cluster, 2)) == (COMPLETE[:4], EMPTY)
+
+
+@pytest.mark.parametrize(
+    ("stale", "older"),
+    [(1, ()), *(pytest.param(*case, marks=pytest.mark.slow) for case in [(2, ()), (1, (1,))])],
+)
+def test_recovery_keeps_jobs_that_reused_an_id_on_the_stale_shard(cluster, stale, older):
+    downgrade(cluster, *older)
+    cluster.place("q", 1, keep_done=DAY)
+    debounce = {"dedup_key": "d", "dedup_mode": "debounce", "dedup_for": DAY}
+    with Client(cluster.shards[1]) as old:
+        old.cancel(old.enqueue("q", "restored").job_id)
+        old.enqueue("q", "old", dedup_key="r")
+        old.enqueue("q", "debounced", **debounce)
+        old.enqueue("q", "unchanged", dedup_key="u")
+    step = deletion_on(cluster, 1) if stale == 1 else change_of_route(cluster)
+    with killed_at(step), pytest.raises(Killed):
+        router.move(cluster.dsn, ["q"], 2)
+    with Client(cluster.shards[stale]) as direct:
+        assert direct.enqueue("q", "new", dedup_key="r", dedup_mode="replace").outcome == "replaced"
+        assert direct.enqueue("q", "debounced", **debounce).outcome == "replaced"
+        (cancelled,) = direct.list_jobs(queue="q", state="cancelled")
+        direct.restore_job(cancelled.job_id)
+    (recovered,) = router.recover(cluster.dsn)
+    assert sorted(state(cluster, stale)[4]) == ['"debounced"', '"new"', '"restored"']
+    assert (recovered.shard, recovered.dead_jobs) == (3 - stale, 3)
+    assert state(cluster, 3 - stale)[0] == ['"old"', '"debounced"', '"unchanged"']
+
+
+def test_both_releases_compute_the_same_digests(conn):
+    conn.execute(
+        """set search_path = pgq_sql; select create_queue('q');
+        select enqueue('q', '1', dedup_key => k, headers => '{"h": 1}')
+        from unnest('{a,b}'::text[]) k;
+        select enqueue('q'), suspend(2)"""
+    )
+    before = sorted(MoveShard(conn, None).lock([1]))
+    conn.execute("select dead_letter_job(1)")
+    assert len(set(before)) == 3
+    for shard in (MoveShard, MoveShard0002):
+        assert sorted(shard(conn, None).lock([1])) == before
 
 
 def test_doctor_advises_only_recovery_after_a_kill(cluster, router_server, server):

@@ -8,10 +8,11 @@ create table unfinished_move (
   source integer not null,
   target integer not null,
   source_queue_ids bigint[] not null,
-  -- The next four columns are set before the copy on the target commits.
-  source_last_job_id bigint,
+  -- The next four columns are set before the copy on the target commits. source_jobs and
+  -- target_jobs have the _job_digest of each live or dead job of that copy.
+  source_jobs bigint[],
   target_queue_ids bigint[],
-  target_last_job_id bigint,
+  target_jobs bigint[],
   counts jsonb,
   -- Set by the transaction that changes the route.
   routed boolean not null default false
