@@ -2057,7 +2057,7 @@ comment on function _has_side_rows is 'Private: returns whether a job may have o
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The low 20 bits of a token count those claims; see _unstarted_token.
+-- Notes:  The low 20 bits of a token count those claims; see _set_started.
 create or replace function _has_started(token bigint)
 returns boolean
 language sql
@@ -2261,21 +2261,6 @@ return 2;
 
 comment on function _turn_unparked is 'Private: returns job.turn for a job that is back in its lane with a new run_at.';
 
--- _unstarted_token: returns the lowest token, from the given one, of a job that has not started.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A token cannot return to 0, because a worker may still hold an earlier one. It never
---         passes into the next epoch: after 4,095 such steps, the job counts as started.
-create or replace function _unstarted_token(token bigint)
-returns bigint
-language sql
-immutable
-return case when (token + 1048575) >> 32 = token >> 32
-  then (token + 1048575) & ~1048575 else token end;
-
-comment on function _unstarted_token is 'Private: returns the lowest token, from the given one, of a job that has not started.';
-
 -- _may_be_suspect: returns whether a job with this last_error can be a suspect.
 --
 -- Locks:  none.
@@ -2288,6 +2273,25 @@ immutable
 return last_error is not distinct from _expiry_error();
 
 comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
+
+-- _set_started: returns the lowest token, from the given one, whose _has_started is `started`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A token cannot return to 0, because a worker may still hold an earlier one. It never
+--         passes into the next epoch: after 4,095 resets in one epoch, the job counts as started.
+--         A claim needs no call, because it adds 1 to the token.
+create or replace function _set_started(token bigint, started boolean)
+returns bigint
+language sql
+immutable
+return case
+  when started then token + (not _has_started(token))::integer
+  when (token + 1048575) >> 32 = token >> 32 then (token + 1048575) & ~1048575
+  else token
+end;
+
+comment on function _set_started is 'Private: returns the lowest token, from the given one, whose _has_started is `started`.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
 --
@@ -5396,9 +5400,9 @@ begin
     when 'restore' then
       stored.run_at := greatest(stored.run_at, earliest);
       stored.turn := case when grouped then _turn_queued()::smallint end;
-      stored.token := _unstarted_token(stored.token);
+      stored.token := _set_started(stored.token, false);
     when 'import' then
-      stored.token := _has_started(stored.token)::integer::bigint;
+      stored.token := _set_started(0, _has_started(stored.token));
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;
@@ -9310,7 +9314,7 @@ begin
     if r.group_key is not null and (r.group_key, run_at)
       is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
     then
-      replaced.token := _unstarted_token(replaced.token);
+      replaced.token := _set_started(replaced.token, false);
     end if;
   end if;
   insert into job (
@@ -18113,7 +18117,8 @@ begin
     retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
     r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
@@ -18128,7 +18133,8 @@ begin
     keep_until, restore_data, headers, progress, payload, result
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
     r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'

@@ -19,7 +19,7 @@ select ok(c.token > l.token, 'its next token is higher')
 from claim('short', 'w') c join old_lease l using (job_id);
 select release(job_id, token) from jobs where state = 'running';
 select is(outcome, 'inserted', 'a claim starts it again') from enqueue('short', dedup_key => 'k');
-select is(_unstarted_token((1::bigint << 32) - 1) >> 32, 0::bigint, 'a token keeps its epoch');
+select is(_set_started((1::bigint << 32) - 1, false) >> 32, 0::bigint, 'a token keeps its epoch');
 
 select create_queue('q', keep_done => '1 day', max_attempts => 3);
 select pg_temp.put_group('first second', 'g'), pg_temp.take();

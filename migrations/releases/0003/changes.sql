@@ -34,7 +34,8 @@ begin
     retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
     r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
@@ -49,7 +50,8 @@ begin
     keep_until, restore_data, headers, progress, payload, result
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
     r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
@@ -2758,7 +2760,7 @@ begin
     if r.group_key is not null and (r.group_key, run_at)
       is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
     then
-      replaced.token := _unstarted_token(replaced.token);
+      replaced.token := _set_started(replaced.token, false);
     end if;
   end if;
   insert into job (
@@ -4406,9 +4408,9 @@ begin
     when 'restore' then
       stored.run_at := greatest(stored.run_at, earliest);
       stored.turn := case when grouped then _turn_queued()::smallint end;
-      stored.token := _unstarted_token(stored.token);
+      stored.token := _set_started(stored.token, false);
     when 'import' then
-      stored.token := _has_started(stored.token)::integer::bigint;
+      stored.token := _set_started(0, _has_started(stored.token));
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;
@@ -5472,6 +5474,18 @@ begin
 end
 $$;
 
+create or replace function _set_started(token bigint, started boolean)
+returns bigint
+language sql
+immutable
+return case
+  when started then token + (not _has_started(token))::integer
+  when (token + 1048575) >> 32 = token >> 32 then (token + 1048575) & ~1048575
+  else token
+end;
+
+comment on function _set_started is 'Private: returns the lowest token, from the given one, whose _has_started is `started`.';
+
 create or replace function _skip_stored_jobs()
 returns bigint
 language plpgsql
@@ -6347,15 +6361,6 @@ begin
   return found;
 end
 $$;
-
-create or replace function _unstarted_token(token bigint)
-returns bigint
-language sql
-immutable
-return case when (token + 1048575) >> 32 = token >> 32
-  then (token + 1048575) & ~1048575 else token end;
-
-comment on function _unstarted_token is 'Private: returns the lowest token, from the given one, of a job that has not started.';
 
 create or replace function _was_claimed(job_id bigint)
 returns boolean

@@ -108,6 +108,7 @@ def matching(request: Request) -> Response:
 
     count = _confirmed(request, "count")
     # The range of ids excludes newer jobs. On a router, those of earlier shards have lower ids.
+    # "AFTER:LAST" is the documented cursor for a range, and the only form that release 0002 has.
     is_router = client_of(request).is_router()
     first_id = integer("first_id", request.state.form.get("first_id", "0")) if is_router else 0
     cursor = f"{max(first_id - 1, 0)}:{_confirmed(request, 'last_id')}"

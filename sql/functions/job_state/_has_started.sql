@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The low 20 bits of a token count those claims; see _unstarted_token.
+-- Notes:  The low 20 bits of a token count those claims; see _set_started.
 create or replace function _has_started(token bigint)
 returns boolean
 language sql

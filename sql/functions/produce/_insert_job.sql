@@ -119,7 +119,7 @@ begin
     if r.group_key is not null and (r.group_key, run_at)
       is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
     then
-      replaced.token := _unstarted_token(replaced.token);
+      replaced.token := _set_started(replaced.token, false);
     end if;
   end if;
   insert into job (

@@ -43,9 +43,9 @@ begin
     when 'restore' then
       stored.run_at := greatest(stored.run_at, earliest);
       stored.turn := case when grouped then _turn_queued()::smallint end;
-      stored.token := _unstarted_token(stored.token);
+      stored.token := _set_started(stored.token, false);
     when 'import' then
-      stored.token := _has_started(stored.token)::integer::bigint;
+      stored.token := _set_started(0, _has_started(stored.token));
       if stored.turn is not null and stored.lease_until is not null then
         stored.turn := _turn_holds_slot()::smallint;
       end if;

@@ -40,7 +40,8 @@ begin
     retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
     r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
     r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
     r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
@@ -55,7 +56,8 @@ begin
     keep_until, restore_data, headers, progress, payload, result
   )
   select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
-    _has_started(r.token)::integer, _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
     r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
