@@ -464,7 +464,7 @@ comment on column throttle.counted_until is
   'rate_interval.';
 comment on column throttle.counted is 'Number of starts in each bucket.';
 
--- passed_over: unparks to retry, usually because the parked job was locked.
+-- passed_over: unparks to retry, because the parked job was locked or exceeded a call's limit.
 --
 -- A transaction that ends a job skips locked rows when it unparks others. The lock holder, such as
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
@@ -480,7 +480,9 @@ alter table passed_over replica identity full;
 
 comment on table passed_over is 'Deferred unparks. Processed and deleted by _retry_unparks.';
 comment on column passed_over.queue_id is 'Id of the queue.';
-comment on column passed_over.group_key is 'A group that may have a free slot, or null.';
+comment on column passed_over.group_key is
+  'A group that may have a free slot. With job_id, the first id of a batch of its dependents, or '
+  'null for all of them.';
 comment on column passed_over.job_id is 'An ended job with parked dependents, or null.';
 
 -- suspect: jobs that may be crashing their workers.
@@ -3896,6 +3898,8 @@ comment on function _advance_tail is 'Private: appends the watermark that ends a
 --         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
 --         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
 --         expired jobs: there can be many, and _expire_in_queue finds them below the head.
+--         It stops after _max_expired_run of them. Such a watermark is backdated, so that the next
+--         claim of any session continues at once.
 create or replace function _advance_watermarks(queue_id bigint)
 returns void
 language plpgsql
@@ -3912,6 +3916,7 @@ declare
   lane record;
   horizon timestamptz;
   first_ready record;
+  behind boolean;
 begin
   for lane in
     select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
@@ -3944,21 +3949,39 @@ begin
   loop
     exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
     horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
-    select j.run_at, j.id into first_ready
+    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
     from job j
     where j.lane_id = lane.id
       and j.lane_id > 0
       and (j.run_at, j.id) >= (lane.head, lane.head_id)
       and j.run_at < horizon
       and j.lease_until is null
-      and (j.expires_at is null or j.expires_at > clock)
     order by j.run_at, j.id
     -- test point: watermark limit
     limit 1;
+    if first_ready.expired then
+      select x.run_at, x.id, x.expired into first_ready
+      from (
+        select e.run_at, e.id, e.expires_at <= clock as expired,
+          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
+          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
+        from job e
+        where e.lane_id = lane.id
+          and e.lane_id > 0
+          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
+          and e.run_at < horizon
+      ) x
+      where x.ready or x.expired and x.position > _max_expired_run()
+      limit 1;
+    end if;
+    behind := coalesce(first_ready.expired, false);
+    if behind then
+      perform set_config(_setting_name('behind'), 'on', true);
+    end if;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (
       lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
-      lane.tail_id, clock,
+      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
   end loop;
@@ -4010,6 +4033,21 @@ $$;
 
 comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
+-- _head_is_behind: returns whether this claim's maintenance left a head within a run of expired
+-- jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The claim then returns no jobs, because its scan would read the rest of the run.
+--         _maintain_queue clears the setting, and _advance_watermarks sets it.
+create or replace function _head_is_behind()
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('behind'), true) is not distinct from 'on';
+
+comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
+
 -- _kept_lane: returns the rows of a lane that cannot be removed before the transaction ends.
 --
 -- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
@@ -4041,6 +4079,19 @@ volatile
 return pg_try_advisory_lock(key) and pg_advisory_unlock(key);
 
 comment on function _lock_is_free is 'Private: returns whether no other session holds an advisory lock.';
+
+-- _max_expired_run: the number of expired jobs that one scan of a lane may pass.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  This exceeds the rows of a budget, because passing a job only reads it.
+create or replace function _max_expired_run()
+returns integer
+language sql
+immutable
+return 50000;
+
+comment on function _max_expired_run is 'Private: the number of expired jobs that one scan of a lane may pass.';
 
 -- _next_job_id: returns a new job id to a caller that has not registered as a producer yet.
 --
@@ -4598,6 +4649,10 @@ comment on function _delete_done_job is 'Private: deletes a job''s history row, 
 -- Raises: nothing.
 -- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
 --         that was used again before a sweep truncated it.
+--         It stops after the row that exceeds the bytes of the call's budget. As in
+--         _purge_dead_jobs, the stored size counts.
+--         The rows are not locked when they are selected, so the deletion tests them again. IS TRUE
+--         keeps it from using the index.
 create or replace function _delete_history(part regclass, today date)
 returns bigint
 language plpgsql
@@ -4608,20 +4663,35 @@ set enable_sort = off
 set jit = off
 as $$
 declare
+  allowed constant bigint := (_budget_left('history')).bytes;
+  address tid;
+  size bigint;
+  taken tid[] := array[]::tid[];
+  bytes bigint := 0::bigint;
   days bigint;
 begin
+  for address, size in execute format($sql$
+    select ctid, pg_column_size(payload)::bigint + coalesce(pg_column_size(headers), 0)
+      + coalesce(pg_column_size(progress), 0) + coalesce(pg_column_size(result), 0)
+      + coalesce(pg_column_size(last_error), 0)
+    from %s
+    where (keep_until at time zone 'UTC')::date < $1
+    order by (keep_until at time zone 'UTC')::date
+    limit 100000$sql$, part) using today
+  loop
+    exit when bytes >= allowed;
+    taken := taken || address;
+    bytes := bytes + size;
+  end loop;
+  perform _spend_budget('history', cardinality(taken), bytes);
   execute format($sql$
     with deleted as (
-      delete from %1$s
-      where ctid = any (array(
-        select ctid from %1$s
-        where (keep_until at time zone 'UTC')::date < $1
-        order by (keep_until at time zone 'UTC')::date
-        limit 100000))
+      delete from %s
+      where ctid = any ($2) and ((keep_until at time zone 'UTC')::date < $1) is true
       returning keep_until
     )
     select count(distinct (keep_until at time zone 'UTC')::date) from deleted$sql$, part)
-  into days using today;
+  into days using today, taken;
   return days;
 end
 $$;
@@ -8166,14 +8236,80 @@ $$;
 
 comment on function _subtree_ids is 'Private: returns the jobs and all their live descendants, in lock order.';
 
+-- _unpark_batch: the number of a job's dependents that one row of passed_over covers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _unpark_batch()
+returns integer
+language sql
+immutable
+return 1000;
+
+comment on function _unpark_batch is 'Private: the number of a job''s dependents that one row of passed_over covers.';
+
+-- _unpark_deferred_dependents: processes up to n of a queue's rows of passed_over that name an
+-- ended job, and returns their number.
+--
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
+-- Raises: nothing.
+-- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
+--         an import or an earlier release has no first id, and covers all dependents.
+--         Only unparked jobs are charged to the budget, so a locked job does not spend it.
+create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed integer := least(n, (_budget_left('dependents')).n);
+  batch record;
+  unparked bigint;
+  processed bigint := 0::bigint;
+begin
+  for batch in
+    select p.ctid, p.job_id, p.group_key::bigint as first_id
+    from passed_over p
+    where p.queue_id = _unpark_deferred_dependents.queue_id and p.job_id is not null
+    order by 2, 3
+    limit allowed
+    for update skip locked
+  loop
+    delete from passed_over p where p.ctid = batch.ctid;
+    unparked := _unpark_waiting_jobs(
+      array(
+        select w.job_id
+        from (
+          select l.job_id from link l
+          where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
+          order by l.on_id, l.job_id
+          limit case when batch.first_id is not null then _unpark_batch() end
+        ) w
+        where (select _queue_of(j.lane_id) from job j where j.id = w.job_id) = queue_id
+        order by w.job_id),
+      array[batch.job_id], allowed);
+    perform _spend_budget('dependents', unparked);
+    processed := processed + 1;
+    allowed := allowed - unparked::integer;
+    exit when allowed = 0;
+  end loop;
+  return processed;
+end
+$$;
+
+comment on function _unpark_deferred_dependents is 'Private: processes up to n of a queue''s rows of passed_over that name an ended job, and returns their number.';
+
 -- _unpark_dependents: unparks the jobs that are parked or held on one of the given jobs.
 --
--- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
---         _register_job_lanes.
+-- Locks:  as _unpark_waiting_jobs.
 -- Raises: nothing.
--- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again. Locked
---         rows are recorded in passed_over instead of waited for. Consumers are always notified,
---         because a dependent that could not be parked may also be runnable now.
+-- Notes:  It unparks one batch, plus one job for each given job, so that a large ack_many defers no
+--         parent. It reads the other dependents once, to defer them in their own queues.
 create or replace function _unpark_dependents(ended bigint[])
 returns void
 language plpgsql
@@ -8186,19 +8322,53 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 set jit = off
 as $$
+begin
+  perform _unpark_waiting_jobs(
+    array(
+      select distinct w.id
+      from unnest(array(
+        select l.job_id from link l where l.on_id = any (ended) and l.on_id > 0)) w (id)
+      where w.id > 0
+      order by w.id),
+    ended, _unpark_batch() + coalesce(cardinality(ended), 0));
+end
+$$;
+
+comment on function _unpark_dependents is 'Private: unparks the jobs that are parked or held on one of the given jobs.';
+
+-- _unpark_waiting_jobs: unparks up to n of the waiting jobs that are parked or held on an ended
+-- job, defers the others, and returns the number unparked. waiting must ascend.
+--
+-- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
+--         _register_job_lanes.
+-- Raises: nothing.
+-- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again.
+--         Locked jobs and those beyond n get one row of passed_over for each queue and batch. The
+--         row has the batch's first id, so that _unpark_deferred_dependents reads no other batch.
+--         Consumers are always notified, because a dependent that could not be parked may also be
+--         runnable now.
+create or replace function _unpark_waiting_jobs(waiting bigint[], ended bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
 declare
-  waiting constant bigint[] := array(
-    select distinct w.id
-    from unnest(array(
-      select l.job_id from link l where l.on_id = any (ended) and l.on_id > 0)) w (id)
-    where w.id > 0
-    order by w.id);
   ids constant bigint[] := array(
     select j.id
     from job j
     where j.id = any (waiting) and j.waits_for = any (ended)
+    order by j.id
+    limit n
     for no key update skip locked);
   stamp timestamptz;
+  deferred_queues bigint[];
 begin
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
@@ -8212,17 +8382,23 @@ begin
     where j.id = any (ids);
   end if;
   if cardinality(ids) < cardinality(waiting) then
-    insert into passed_over (queue_id, job_id)
-    select _queue_of(j.lane_id), j.waits_for
-    from job j
-    where j.id = any (array(select unnest(waiting) except select unnest(ids)))
-      and j.waits_for = any (ended);
+    with deferred as (
+      insert into passed_over (queue_id, job_id, group_key)
+      select _queue_of(j.lane_id), j.waits_for, min(j.id)::text
+      from job j
+      where j.id = any (waiting) and j.waits_for = any (ended)
+      group by 1, 2, (width_bucket(j.id, waiting) - 1) / _unpark_batch()
+      returning queue_id
+    )
+    select array_agg(distinct d.queue_id) into deferred_queues from deferred d;
+    perform _notify_if_idle(q.id) from unnest(deferred_queues) q (id) where cardinality(ids) = n;
   end if;
   perform _notify_job_queues(waiting);
+  return cardinality(ids)::bigint;
 end
 $$;
 
-comment on function _unpark_dependents is 'Private: unparks the jobs that are parked or held on one of the given jobs.';
+comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
@@ -8718,7 +8894,8 @@ comment on function _release_keys_and_slots is 'Private: releases the dedup keys
 -- _retry_unparks: retries up to n unparks recorded in passed_over. It returns the number of
 -- dependency records processed plus the number of group jobs unparked.
 --
--- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_dependents and _unpark_group_jobs.
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
+--         _unpark_group_jobs.
 -- Raises: nothing.
 -- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
@@ -8730,29 +8907,22 @@ set jit = off
 as $$
 declare
   items loose_end[];
-  ended bigint[];
+  dependency_records constant bigint := _unpark_deferred_dependents(queue_id, n);
 begin
   with taken as (
     delete from passed_over p
     where p.ctid = any (array(
       select x.ctid
       from passed_over x
-      where x.queue_id = _retry_unparks.queue_id
-      limit n
+      where x.queue_id = _retry_unparks.queue_id and x.job_id is null
+      limit n - dependency_records
       for update skip locked))
-    returning p.group_key, p.job_id
+    returning p.group_key
   )
-  select
-    array_agg(_slot_item(_retry_unparks.queue_id, t.group_key))
-      filter (where t.group_key is not null),
-    array_agg(t.job_id) filter (where t.job_id is not null)
-  into items, ended
-  from taken t;
-  if ended is not null then
-    perform _unpark_dependents(ended);
-  end if;
-  return coalesce(cardinality(ended), 0)
-    + case when items is null then 0 else _unpark_group_jobs(items) end;
+  select array_agg(_slot_item(_retry_unparks.queue_id, t.group_key)) into items
+  from taken t
+  where t.group_key is not null;
+  return dependency_records + case when items is null then 0 else _unpark_group_jobs(items) end;
 end
 $$;
 
@@ -18155,8 +18325,10 @@ begin
   from import_line l, jsonb_populate_record(null::link, l.fields) r
   where l.type = 'link';
 
+  -- The ids change, so a job's batches of dependents become one row that covers them all.
   insert into passed_over (queue_id, group_key, job_id)
-  select (_find_queue(l.fields ->> 'queue')).id, r.group_key, _imported_id(r.job_id)
+  select distinct (_find_queue(l.fields ->> 'queue')).id,
+    case when r.job_id is null then r.group_key end, _imported_id(r.job_id)
   from import_line l, jsonb_populate_record(null::passed_over, l.fields) r
   where l.type = 'unpark';
 
@@ -19407,7 +19579,8 @@ comment on function _begin_sweep is 'Private: validates a call of sweep or sweep
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Unparks do not count, because the unpark of a locked job is deferred again.
+-- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
+--         again.
 create or replace function _budget_is_spent()
 returns boolean
 language plpgsql
@@ -19416,7 +19589,7 @@ set search_path from current
 as $$
 begin
   return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped}'::text[]) t (task)
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;
@@ -19796,6 +19969,7 @@ declare
   next_at double precision := clock + 0.05;
   lanes_idle boolean;
 begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
   perform
   from lane l
   cross join _watermark(l.id) m
@@ -20110,7 +20284,8 @@ comment on function _record_sweep is 'Private: records that a sweep starts now, 
 --            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
 --            queues, and the parents that step 3 checks.
 --         3. As a safeguard, check the oldest links and others from a random position. Delete the
---            links of missing jobs, and unpark jobs that wait for a missing job.
+--            links of missing jobs, and unpark jobs that wait for a missing job, unless their
+--            unpark is deferred.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -20196,7 +20371,12 @@ begin
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
   perform _delete_links(gone);
-  perform _unpark_dependents(awaited);
+  if awaited is not null then
+    awaited := array(
+      select a.id from unnest(awaited) a (id)
+      where a.id not in (select p.job_id from passed_over p where p.job_id is not null));
+    perform _unpark_dependents(awaited);
+  end if;
   return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;
@@ -20210,7 +20390,8 @@ comment on function _repair_job_links is 'Private: removes stale links and repai
 --         continues. Leases are still recovered if possible. The session gets a warning and skips
 --         maintenance for a second; sweep raises the error itself.
 -- Notes:  Unless the lanes are idle and there is nothing else to sweep:
---         1. Advance the watermarks, because the sweep scans below them.
+--         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
+--            within a run of expired jobs.
 --         2. Stop unless sweep_due is true or a lane is due.
 --         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
 --         This order lets the first claim after any pause recover an expired lease.
@@ -20253,6 +20434,9 @@ begin
   end;
   begin
     perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
   exception when others then
     failure := sqlerrm;
   end;
@@ -20394,7 +20578,8 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 -- Raises: nothing.
 -- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
 --         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
---         clock was set back. Jobs past expires_at are left to _expire_in_queue.
+--         clock was set back. Jobs past expires_at are left to _expire_in_queue. The scan passes
+--         at most _max_expired_run of them, so a job behind a longer run waits until it shrinks.
 --         1. Lock and classify up to n jobs in one statement, which excludes any that are
 --            concurrently acked, claimed or renewed.
 --         2. Record each expired lease as an error, and dead-letter the jobs with no attempt left.
@@ -20458,17 +20643,28 @@ begin
         (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
     from (
       select * from (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-        from job j
-        where j.lane_id = _sweep_lane.lane_id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (last.tail, last.tail_id)
-          and (j.run_at, j.id) < (last.head, last.head_id)
-          and (j.lease_until is null or j.lease_until <= clock)
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
+        select locked.*
+        from (
+          select j.id, j.run_at, j.expires_at
+          from job j
+          where j.lane_id = _sweep_lane.lane_id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (last.tail, last.tail_id)
+            and (j.run_at, j.id) < (last.head, last.head_id)
+            and (j.lease_until is null or j.lease_until <= clock)
+          order by j.run_at, j.id
+          limit n::bigint + _max_expired_run()
+        ) seen
+        cross join lateral (
+          select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+          from job j
+          where j.id = seen.id
+            and j.run_at = seen.run_at
+            and (j.lease_until is null or j.lease_until <= clock)
+          for update of j skip locked
+        ) locked
+        where seen.expires_at is null or seen.expires_at > clock
         limit n
-        for update of j skip locked
       ) below
       union all
       select * from (
@@ -22338,6 +22534,7 @@ comment on function _limited_until is 'Private: returns when rate_limit and max_
 -- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
 --         A job can be due although the claim was empty, for example while another transaction
 --         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
+--         Dependents whose unpark is deferred also count as due.
 --         It is 1 only once after each claim that made progress, for the same reason. The session
 --         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
@@ -22379,7 +22576,10 @@ begin
     perform set_config(tended, '', false);
     return 1;
   end if;
-  due := next_run_at(queue);
+  due := least(next_run_at(queue), (
+    select _now() from passed_over p
+    where p.queue_id = target.id and p.job_id is not null and not target.paused
+    limit 1));
   if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
     due := least(greatest(due, _limited_until(target)), _next_due(target));
   end if;
@@ -23364,6 +23564,9 @@ begin
     and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
   then
     perform _maintain_queue(target.id);
+    if _head_is_behind() then
+      return;
+    end if;
     clock := _now();
     -- Maintenance may have added jobs, such as the queue's first one with a group.
     target.waits := true;
@@ -23490,6 +23693,9 @@ begin
   if n > 0 then
     if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
       perform _maintain_queue(target.id);
+      if _head_is_behind() then
+        return;
+      end if;
     end if;
     linked := exists (
       select from lane l

@@ -1,4 +1,4 @@
--- passed_over: unparks to retry, usually because the parked job was locked.
+-- passed_over: unparks to retry, because the parked job was locked or exceeded a call's limit.
 --
 -- A transaction that ends a job skips locked rows when it unparks others. The lock holder, such as
 -- a producer adding a child or a transaction that rolls back, may leave the job parked. Maintenance
@@ -14,5 +14,7 @@ alter table passed_over replica identity full;
 
 comment on table passed_over is 'Deferred unparks. Processed and deleted by _retry_unparks.';
 comment on column passed_over.queue_id is 'Id of the queue.';
-comment on column passed_over.group_key is 'A group that may have a free slot, or null.';
+comment on column passed_over.group_key is
+  'A group that may have a free slot. With job_id, the first id of a batch of its dependents, or '
+  'null for all of them.';
 comment on column passed_over.job_id is 'An ended job with parked dependents, or null.';

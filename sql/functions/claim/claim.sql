@@ -61,6 +61,9 @@ begin
     and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
   then
     perform _maintain_queue(target.id);
+    if _head_is_behind() then
+      return;
+    end if;
     clock := _now();
     -- Maintenance may have added jobs, such as the queue's first one with a group.
     target.waits := true;

@@ -28,6 +28,9 @@ begin
   if n > 0 then
     if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
       perform _maintain_queue(target.id);
+      if _head_is_behind() then
+        return;
+      end if;
     end if;
     linked := exists (
       select from lane l

@@ -5,6 +5,7 @@
 -- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
 --         A job can be due although the claim was empty, for example while another transaction
 --         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
+--         Dependents whose unpark is deferred also count as due.
 --         It is 1 only once after each claim that made progress, for the same reason. The session
 --         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
@@ -46,7 +47,10 @@ begin
     perform set_config(tended, '', false);
     return 1;
   end if;
-  due := next_run_at(queue);
+  due := least(next_run_at(queue), (
+    select _now() from passed_over p
+    where p.queue_id = target.id and p.job_id is not null and not target.paused
+    limit 1));
   if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
     due := least(greatest(due, _limited_until(target)), _next_due(target));
   end if;

@@ -3,7 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Unparks do not count, because the unpark of a locked job is deferred again.
+-- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
+--         again.
 create or replace function _budget_is_spent()
 returns boolean
 language plpgsql
@@ -12,7 +13,7 @@ set search_path from current
 as $$
 begin
   return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped}'::text[]) t (task)
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
     where (_budget_left(t.task)).n = 0);
 end
 $$;

@@ -28,6 +28,7 @@ declare
   next_at double precision := clock + 0.05;
   lanes_idle boolean;
 begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
   perform
   from lane l
   cross join _watermark(l.id) m

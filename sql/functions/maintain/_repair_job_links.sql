@@ -8,7 +8,8 @@
 --            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
 --            queues, and the parents that step 3 checks.
 --         3. As a safeguard, check the oldest links and others from a random position. Delete the
---            links of missing jobs, and unpark jobs that wait for a missing job.
+--            links of missing jobs, and unpark jobs that wait for a missing job, unless their
+--            unpark is deferred.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -94,7 +95,12 @@ begin
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
   perform _delete_links(gone);
-  perform _unpark_dependents(awaited);
+  if awaited is not null then
+    awaited := array(
+      select a.id from unnest(awaited) a (id)
+      where a.id not in (select p.job_id from passed_over p where p.job_id is not null));
+    perform _unpark_dependents(awaited);
+  end if;
   return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;

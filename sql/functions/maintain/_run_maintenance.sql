@@ -5,7 +5,8 @@
 --         continues. Leases are still recovered if possible. The session gets a warning and skips
 --         maintenance for a second; sweep raises the error itself.
 -- Notes:  Unless the lanes are idle and there is nothing else to sweep:
---         1. Advance the watermarks, because the sweep scans below them.
+--         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
+--            within a run of expired jobs.
 --         2. Stop unless sweep_due is true or a lane is due.
 --         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
 --         This order lets the first claim after any pause recover an expired lease.
@@ -48,6 +49,9 @@ begin
   end;
   begin
     perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
   exception when others then
     failure := sqlerrm;
   end;

@@ -4,7 +4,8 @@
 -- Raises: nothing.
 -- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
 --         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
---         clock was set back. Jobs past expires_at are left to _expire_in_queue.
+--         clock was set back. Jobs past expires_at are left to _expire_in_queue. The scan passes
+--         at most _max_expired_run of them, so a job behind a longer run waits until it shrinks.
 --         1. Lock and classify up to n jobs in one statement, which excludes any that are
 --            concurrently acked, claimed or renewed.
 --         2. Record each expired lease as an error, and dead-letter the jobs with no attempt left.
@@ -68,17 +69,28 @@ begin
         (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
     from (
       select * from (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-        from job j
-        where j.lane_id = _sweep_lane.lane_id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (last.tail, last.tail_id)
-          and (j.run_at, j.id) < (last.head, last.head_id)
-          and (j.lease_until is null or j.lease_until <= clock)
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
+        select locked.*
+        from (
+          select j.id, j.run_at, j.expires_at
+          from job j
+          where j.lane_id = _sweep_lane.lane_id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (last.tail, last.tail_id)
+            and (j.run_at, j.id) < (last.head, last.head_id)
+            and (j.lease_until is null or j.lease_until <= clock)
+          order by j.run_at, j.id
+          limit n::bigint + _max_expired_run()
+        ) seen
+        cross join lateral (
+          select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+          from job j
+          where j.id = seen.id
+            and j.run_at = seen.run_at
+            and (j.lease_until is null or j.lease_until <= clock)
+          for update of j skip locked
+        ) locked
+        where seen.expires_at is null or seen.expires_at > clock
         limit n
-        for update of j skip locked
       ) below
       union all
       select * from (

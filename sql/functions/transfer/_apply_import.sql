@@ -78,8 +78,10 @@ begin
   from import_line l, jsonb_populate_record(null::link, l.fields) r
   where l.type = 'link';
 
+  -- The ids change, so a job's batches of dependents become one row that covers them all.
   insert into passed_over (queue_id, group_key, job_id)
-  select (_find_queue(l.fields ->> 'queue')).id, r.group_key, _imported_id(r.job_id)
+  select distinct (_find_queue(l.fields ->> 'queue')).id,
+    case when r.job_id is null then r.group_key end, _imported_id(r.job_id)
   from import_line l, jsonb_populate_record(null::passed_over, l.fields) r
   where l.type = 'unpark';
 

@@ -1,0 +1,53 @@
+-- _unpark_deferred_dependents: processes up to n of a queue's rows of passed_over that name an
+-- ended job, and returns their number.
+--
+-- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_waiting_jobs.
+-- Raises: nothing.
+-- Notes:  The batches of a job are taken in id order, which keeps the order of a group. A row from
+--         an import or an earlier release has no first id, and covers all dependents.
+--         Only unparked jobs are charged to the budget, so a locked job does not spend it.
+create or replace function _unpark_deferred_dependents(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed integer := least(n, (_budget_left('dependents')).n);
+  batch record;
+  unparked bigint;
+  processed bigint := 0::bigint;
+begin
+  for batch in
+    select p.ctid, p.job_id, p.group_key::bigint as first_id
+    from passed_over p
+    where p.queue_id = _unpark_deferred_dependents.queue_id and p.job_id is not null
+    order by 2, 3
+    limit allowed
+    for update skip locked
+  loop
+    delete from passed_over p where p.ctid = batch.ctid;
+    unparked := _unpark_waiting_jobs(
+      array(
+        select w.job_id
+        from (
+          select l.job_id from link l
+          where l.on_id = batch.job_id and l.on_id > 0 and l.job_id >= coalesce(batch.first_id, 1)
+          order by l.on_id, l.job_id
+          limit case when batch.first_id is not null then _unpark_batch() end
+        ) w
+        where (select _queue_of(j.lane_id) from job j where j.id = w.job_id) = queue_id
+        order by w.job_id),
+      array[batch.job_id], allowed);
+    perform _spend_budget('dependents', unparked);
+    processed := processed + 1;
+    allowed := allowed - unparked::integer;
+    exit when allowed = 0;
+  end loop;
+  return processed;
+end
+$$;

@@ -1,0 +1,61 @@
+-- _unpark_waiting_jobs: unparks up to n of the waiting jobs that are parked or held on an ended
+-- job, defers the others, and returns the number unparked. waiting must ascend.
+--
+-- Locks:  their rows FOR NO KEY UPDATE (SKIP LOCKED), which permits new children; as
+--         _register_job_lanes.
+-- Raises: nothing.
+-- Notes:  An unparked job joins the end of its group, and the next claim evaluates it again.
+--         Locked jobs and those beyond n get one row of passed_over for each queue and batch. The
+--         row has the batch's first id, so that _unpark_deferred_dependents reads no other batch.
+--         Consumers are always notified, because a dependent that could not be parked may also be
+--         runnable now.
+create or replace function _unpark_waiting_jobs(waiting bigint[], ended bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select j.id
+    from job j
+    where j.id = any (waiting) and j.waits_for = any (ended)
+    order by j.id
+    limit n
+    for no key update skip locked);
+  stamp timestamptz;
+  deferred_queues bigint[];
+begin
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = null,
+      turn = _turn_unparked(),
+      awaited = j.awaited or j.group_key is not null,
+      waits_for = null,
+      children = null
+    where j.id = any (ids);
+  end if;
+  if cardinality(ids) < cardinality(waiting) then
+    with deferred as (
+      insert into passed_over (queue_id, job_id, group_key)
+      select _queue_of(j.lane_id), j.waits_for, min(j.id)::text
+      from job j
+      where j.id = any (waiting) and j.waits_for = any (ended)
+      group by 1, 2, (width_bucket(j.id, waiting) - 1) / _unpark_batch()
+      returning queue_id
+    )
+    select array_agg(distinct d.queue_id) into deferred_queues from deferred d;
+    perform _notify_if_idle(q.id) from unnest(deferred_queues) q (id) where cardinality(ids) = n;
+  end if;
+  perform _notify_job_queues(waiting);
+  return cardinality(ids)::bigint;
+end
+$$;

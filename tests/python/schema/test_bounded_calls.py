@@ -1,0 +1,167 @@
+"""One large tree, fan-out, run of expired jobs or day of history is handled in bounded calls.
+
+test_growth.py lets the rest of the installation grow. Here the jobs that a call concerns grow.
+"""
+
+import pytest
+
+from support.injection import inject, redefine
+from support.sql import scalar
+
+CLAIM = "select count(*) from claim('q', 'w', 1, '1 day')"
+PARKED = "select count(*) from job where waits_for is not null"
+READS = """select sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint
+    from pg_index where indrelid = any ('{job,link}'::regclass[])"""
+
+
+@pytest.fixture
+def db(conn):
+    """A connection to a database with the queue "q" and a clock that only set_clock moves."""
+    now = "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
+    inject(conn, redefine("_now", now))
+    set_clock(conn, 0)
+    conn.execute("set search_path = pgq_sql; select create_queue('q')")
+    return conn
+
+
+def set_clock(conn, seconds):
+    conn.execute(f"set test.seconds = '{seconds} s'")
+
+
+def reads(conn, query):
+    """Run a query and return the index entries of job and link that it read."""
+    with conn.transaction():
+        before = scalar(conn, READS)
+        conn.execute(query)
+        return scalar(conn, READS) - before
+
+
+def sweep_until_finished(conn, call, measure):
+    """Repeat a sweep while it reports work left, and return the measure after each call."""
+    values = []
+    for _ in range(50):
+        tasks = dict(conn.execute(f"select * from {call}").fetchall())
+        values.append(scalar(conn, measure))
+        if "unfinished" not in tasks:
+            return values
+    raise AssertionError(f"the sweeps did not finish: {values}")
+
+
+def add_tree(conn, children):
+    conn.execute(f"""
+        select count(*)
+        from enqueue('q', expires_in => '1 s') root, enqueue_many(
+          'children', array_fill('1'::jsonb, '{{{children}}}'), parent_id => root.job_id)""")
+
+
+def test_a_claim_does_not_read_all_of_a_large_tree(db):
+    db.execute("select create_queue('children')")
+    work = []
+    for children in (1100, 3300):
+        with db.transaction(force_rollback=True):
+            add_tree(db, children)
+            db.execute("set constraints all immediate")
+            set_clock(db, 10)
+            work.append(reads(db, CLAIM))
+            assert scalar(db, "select count(*) from dead_job") == 0
+    assert work[1] < 1.5 * work[0]
+
+
+def test_a_sweep_ends_one_large_tree_and_ends_it_whole(db):
+    db.execute("select create_queue('children')")
+    for _ in range(3):
+        add_tree(db, 30)
+    set_clock(db, 10)
+    assert sweep_until_finished(db, "sweep(10)", "select count(*) from job") == [62, 31, 0, 0]
+
+
+def fan_out(conn, dependents, queue="'q'"):
+    """Run job 1 with this many dependents, of which a batch has 10."""
+    inject(conn, redefine("_unpark_batch", "return 10;"))
+    conn.execute("select create_queue('first'), create_queue('r'), enqueue('first')")
+    conn.execute(f"""select enqueue({queue}, depends_on => '{{1}}')
+        from generate_series(1, {dependents}) g""")
+    conn.execute("select claim('first', 'w')")
+
+
+def test_dependents_are_unparked_a_few_at_a_time_in_order(db):
+    fan_out(db, 50)
+    db.execute("select ack(1, 1)")
+    assert scalar(db, PARKED) == 39
+    first = "select array[count(*), min(id)] from job where waits_for is not null"
+    assert sweep_until_finished(db, "sweep(15)", first) == [[24, 28], [9, 43], [0, None]]
+    assert scalar(db, "select count(*) from passed_over") == 0
+
+
+def test_a_later_batch_of_dependents_reads_no_other_batch(db):
+    fan_out(db, 300)
+    db.execute("select ack(1, 1); select sweep_queue('q', 200)")
+    assert reads(db, "select _retry_unparks((_find_queue('q')).id, 10)") < 150
+    assert scalar(db, PARKED) == 79
+
+
+def test_claims_unpark_their_dependents_although_another_queue_has_no_consumer(db):
+    fan_out(db, 60, "case when g <= 30 or g % 2 = 0 then 'r' else 'q' end")
+    db.execute("select ack(1, 1)")
+    assert scalar(db, "select claim_delay_ms('q')") == 50
+    assert scalar(db, "select count(*) from claim('q', 'w', 100)") == 15
+    assert scalar(db, "select claim_delay_ms('q')") == 1000
+
+
+def test_no_deferred_dependent_of_a_dead_job_runs(db):
+    fan_out(db, 50)
+    db.execute("select dead_letter(1, 1)")
+    assert scalar(db, "select count(*) from claim('q', 'w', 100)") == 0
+    assert scalar(db, "select count(*) from job") == 0
+
+
+def test_deferred_dependents_survive_an_export_and_import(db):
+    fan_out(db, 50)
+    db.execute("select ack(1, 1)")
+    lines = scalar(db, "select array(select export_jobs('{q}'))")
+    db.execute("select drop_queue('q', true)")
+    db.execute("select import_jobs(%s)", [lines])
+    assert scalar(db, "select count(*) from claim('q', 'w', 100)") == 50
+
+
+def expire_run(conn, jobs):
+    """Put expired jobs, of which a scan passes 100, ahead of a ready job."""
+    inject(conn, redefine("_max_expired_run", "return 100;"))
+    conn.execute(f"""
+        select enqueue_many('q', array_fill('1'::jsonb, '{{{jobs}}}'), expires_in => '1 s');
+        select enqueue('q')""")
+    set_clock(conn, 10)
+
+
+@pytest.mark.parametrize("function", ["claim", "claim_group"])
+def test_claims_pass_a_run_of_expired_jobs_in_steps(db, function):
+    expire_run(db, 950)
+    claim = f"select count(*) from {function}('q', 'w')"
+    for _ in range(9):
+        assert reads(db, claim) < 200
+        assert scalar(db, "select claim_delay_ms('q')") == 1
+    assert scalar(db, claim) == 1
+
+
+def test_a_sweep_does_not_read_all_expired_jobs_below_the_head(db):
+    expire_run(db, 2000)
+    assert any(scalar(db, CLAIM) for _ in range(30))
+    set_clock(db, 2 * 86400)
+    db.execute("vacuum job")
+    assert reads(db, "select sweep_queue('q', 10)") < 700
+    leases = sweep_until_finished(db, "sweep(500)", "select count(lease_until) from job")
+    assert leases[-1] == 0
+
+
+def test_large_history_is_deleted_a_few_rows_at_a_time(db):
+    # 200 kB that do not compress, so that 11 jobs exceed the 2 MiB of sweep(32).
+    db.execute("""
+        select alter_queue('q', keep_done => '20 days');
+        select enqueue_many('q', array_fill('1'::jsonb, '{30}'));
+        select ack(job_id, token,
+          (select to_jsonb(string_agg(md5(g::text), '')) from generate_series(1, 6250) g))
+        from claim('q', 'w', 30);
+        select alter_queue('q', keep_done => '90 days'), enqueue('q');
+        select ack(job_id, token) from claim('q', 'w')""")
+    set_clock(db, 30 * 86400)
+    assert sweep_until_finished(db, "sweep(32)", "select count(*) from done_job") == [20, 9, 1, 1]
