@@ -1,6 +1,6 @@
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
--- Locks:  as _register_producer, _reenter_job and _restore_links.
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
 -- Notes:  Cancelling deleted the links to the job's prerequisites, so a job that had any is
 --         suspended instead of running before them.
@@ -17,12 +17,15 @@ as $$
 declare
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
   restored job := _job_of_done(ended);
+  settings queue;
 begin
-  restored := _reenter_job(restored, 'restore', _register_producer(restored.lane_id));
+  select * into settings from queue q where q.version = ended.settings;
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
   perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
   -- Release 0001 stored no restore_data.
-  restored.keep_done := coalesce(
-    restored.keep_done, (select q.keep_done from queue q where q.version = restored.settings));
+  restored.keep_done := coalesce(restored.keep_done, settings.keep_done);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';

@@ -1,6 +1,6 @@
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_jobs, _register_producer, _reenter_job and _restore_links.
+-- Locks:  as _lock_dead_jobs, _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
 --         if a job's parent has ended.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
@@ -62,13 +62,17 @@ begin
     end loop;
     with removed as (
       delete from dead_job d where d.id = any (ids)
-      returning d as dead, d.queue_id, d.group_key, d.blocks
+      returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
     ), unblocked as (
       insert into passed_over (queue_id, group_key)
       select distinct r.queue_id, r.group_key from removed r where r.blocks
     )
     insert into job overriding system value
-    select j.* from removed r, _reenter_job(_job_of_dead(r.dead), 'redrive', stamp) j;
+    select j.*
+    from removed r
+    cross join _reenter_job(r.dead, 'redrive', stamp,
+      (select q.expires_in from queue q where q.version = r.settings)) j;
+    perform _reset_side_rows(ids, options => false);
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
       perform _restore_links(ids);

@@ -1,7 +1,7 @@
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim. As _reenter_job.
+-- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -27,7 +27,7 @@ begin
     return null;
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
-    return _reenter_job(deleted, 'replace', null);
+    perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
   return deleted;
 end

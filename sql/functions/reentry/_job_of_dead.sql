@@ -2,41 +2,22 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A redrive calls this for each job, so it avoids a conversion through JSON.
-create or replace function _job_of_dead(dead dead_job, out j job)
-language plpgsql
+-- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
+--         The values are in the order of the columns of job.
+create or replace function _job_of_dead(d dead_job)
+returns job
+language sql
 immutable
-set search_path from current
-as $$
-begin
-  j.lane_id := _lane_id(dead.queue_id, dead.priority);
-  j.last_error := dead.error;
-  j.id := dead.id;
-  j.run_at := dead.run_at;
-  j.enqueued_at := dead.enqueued_at;
-  j.settings := dead.settings;
-  j.token := dead.token;
-  j.attempt := dead.attempt;
-  j.worker := dead.worker;
-  j.expires_at := dead.expires_at;
-  j.expires_in := dead.expires_in;
-  j.keep_done := dead.keep_done;
-  j.redrives := dead.redrives;
-  j.dedup_key := dead.dedup_key;
-  j.group_key := dead.group_key;
-  j.linked := dead.linked;
-  j.parent_id := dead.parent_id;
-  j.tree_id := dead.tree_id;
-  j.on_dead := dead.on_dead;
-  j.progress := dead.progress;
-  j.max_attempts := dead.max_attempts;
-  j.visibility_timeout := dead.visibility_timeout;
-  j.retry_backoff := dead.retry_backoff;
-  j.retry_factor := dead.retry_factor;
-  j.retry_delay := dead.retry_delay;
-  j.retry_max_delay := dead.retry_max_delay;
-  j.retry_jitter := dead.retry_jitter;
-  j.headers := dead.headers;
-  j.payload := dead.payload;
-end
-$$;
+return row(
+  d.id, _lane_id(d.queue_id, d.priority), d.run_at, d.enqueued_at, d.settings,
+  null, null, -- turn, awaited
+  d.token,
+  null, -- lease_until
+  d.attempt, d.worker, d.error, d.expires_at, d.expires_in, d.keep_done,
+  null, -- resume_at
+  d.redrives, d.dedup_key, d.group_key, d.linked,
+  null, null, -- waits_for, children
+  d.parent_id, d.tree_id, d.on_dead, d.progress, d.max_attempts, d.visibility_timeout,
+  d.retry_backoff, d.retry_factor, d.retry_delay, d.retry_max_delay, d.retry_jitter, d.headers,
+  d.payload
+)::job;

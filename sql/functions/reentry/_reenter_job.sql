@@ -1,10 +1,13 @@
--- _reenter_job: returns a stored job in the state in which it enters its queue again, and resets
--- its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.
+-- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
+-- redrive, restore or import. The caller inserts the job.
 --
--- Locks:  as _reset_side_rows.
+-- Locks:  none.
 -- Raises: nothing.
 -- Notes:  This function decides what each entry resets. A column that it does not name is kept.
---         `earliest` is the lowest run_at that the lane's watermarks allow.
+--         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
+--         of the queue version in the job's `settings`; an import does not need it.
+--         A bulk call runs this function for each job, so it reads no table. Where attempts
+--         restart, the caller also calls _reset_side_rows, once for all its jobs.
 --
 --                      redrive        restore        import            replace
 --         attempts     restart        restart        kept              restart
@@ -15,19 +18,21 @@
 --         dedup key    dropped        kept           kept              kept
 --
 --         A move is an import. A replacement takes most columns from the new call, so only its side
---         rows are reset here.
+--         rows are reset.
 --         A redriven or restored job never gets a lower token, so a worker with an old lease is
 --         fenced out. An imported job has a new id, so its token only shows whether it has started.
 --         An import releases a lease and refunds its attempt, unless the export marks the lease as
 --         expired. A sweep then recovers that lease like any other.
-create or replace function _reenter_job(stored job, entry text, earliest timestamptz)
+create or replace function _reenter_job(
+  stored job,
+  entry text,
+  earliest timestamptz,
+  expires_in interval default null
+)
 returns job
 language plpgsql
 volatile
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set jit = off
 as $$
 declare
   grouped constant boolean := stored.group_key is not null;
@@ -64,18 +69,13 @@ begin
       end if;
       stored.run_at := greatest(stored.run_at, earliest);
       return stored;
-    when 'replace' then
-      perform _reset_side_rows(stored, options => true);
-      return stored;
   end case;
 
-  perform _reset_side_rows(stored, options => false);
   stored.attempt := 0;
   stored.worker := null;
   stored.progress := null;
   stored.tree_id := null;
-  stored.expires_at := stored.run_at + coalesce(
-    stored.expires_in, (select q.expires_in from queue q where q.version = stored.settings));
+  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
   return stored;
 end
 $$;

@@ -1,10 +1,10 @@
--- _reset_side_rows: deletes the side rows that describe a job's earlier attempts. With `options`,
--- it also deletes those that hold the job's options.
+-- _reset_side_rows: deletes the side rows that describe the earlier attempts of jobs. With
+-- `options`, it also deletes those that hold their options.
 --
 -- Locks:  those rows. A locked row of suspect is skipped, because its holder is deleting it.
 -- Raises: nothing.
 -- Notes:  The error history and the external ids are kept.
-create or replace function _reset_side_rows(stored job, options boolean)
+create or replace function _reset_side_rows(ids bigint[], options boolean)
 returns void
 language plpgsql
 volatile
@@ -15,13 +15,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if stored.token > 0 then
-    delete from suspect s
-    where s.job_id = (
-      select x.job_id from suspect x where x.job_id = stored.id for update skip locked);
-  end if;
-  if options and _has_side_rows(stored) then
-    delete from run_limit r where r.job_id = stored.id and r.token = 0;
+  delete from suspect s
+  where s.job_id = any (array(
+    select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
+  if options then
+    delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end
 $$;
