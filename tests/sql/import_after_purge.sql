@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(12);
+select plan(16);
 
 create temp table exported (line text, number serial);
 create function pg_temp.export() returns void language sql as $$
@@ -51,8 +51,24 @@ select pg_temp.reset(), create_queue('letters');
 select alter_queue('q', keep_done => '0', dead_letter_queue => 'letters');
 select pg_temp.put('acked', '1 day'), pg_temp.put('failed'), pg_temp.export();
 select pg_temp.take(), pg_temp.settle('ack', 'acked'), pg_temp.settle('dead_letter', 'failed');
-select is(pg_temp.import() -> 'existing_job', '2', 'a window or a dead letter identifies the job');
+select is(pg_temp.import() -> 'existing_job', '1', 'only a dead letter identifies such a job');
 select purge_queue('letters');
+
+-- The window of a redriven job survives a purge.
+select pg_temp.reset();
+select pg_temp.put('redriven', '1 day'), pg_temp.export();
+select dead_letter_job(pg_temp.id('redriven'));
+select redrive(queue => 'q');
+select purge_queue('q');
+select is(count(*), 1::bigint, 'the window is open') from dedup_keys where queue = 'q';
+select pg_temp.import();
+select is(pg_temp.states(), 'redriven:ready', 'the purged job comes back');
+select is(job_id, pg_temp.id('redriven'), 'it holds the key') from enqueue('q', dedup_key => 'redriven');
+
+select pg_temp.reset();
+select dead_letter_job(pg_temp.put('discarded', '1 day')), pg_temp.export();
+select discard_dead(queue => 'q'), pg_temp.import();
+select is(pg_temp.states(), 'discarded:dead', 'a discarded job comes back although its window is open');
 
 -- Trees.
 select pg_temp.reset();

@@ -3,6 +3,8 @@
 -- Locks:  as _reserve_key, by key.
 -- Raises: JQ004 if another job holds the key of a live job.
 -- Notes:  The window of a job that has ended is skipped if its key is in use.
+--         A live job takes over the window that its original has left. Such a window survives a
+--         purge if the job was redriven, or if a producer had the key locked.
 create or replace function _import_keys()
 returns void
 language plpgsql
@@ -14,7 +16,7 @@ declare
   holder bigint;
 begin
   for wanted in
-    select l.line, r.key,
+    select l.line, r.key, r.job_id as old_id,
       r.job_id in (select j.id from import_line j where j.type = 'job') as live,
       _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
@@ -27,6 +29,12 @@ begin
     insert into dedup (queue_id, key, job_id, until, sweep_at)
     values (wanted.queue_id, wanted.key, wanted.job_id, wanted.until, wanted.sweep_at)
     on conflict do nothing;
+    continue when found;
+    update dedup d
+    set job_id = wanted.job_id
+    where d.queue_id = wanted.queue_id and d.key = wanted.key
+      and wanted.live and d.job_id = wanted.old_id and d.until = wanted.until
+      and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
     continue when holder is not null and not wanted.live;

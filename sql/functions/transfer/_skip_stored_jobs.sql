@@ -7,8 +7,8 @@
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
 --         nevertheless if the stored job has never been claimed or has been cancelled.
---         A job that has ended without a row is recognized by the dedup window that it has left, or
---         by the external id of its successor.
+--         A job that has ended without a row is recognized by the external id of its successor. A
+--         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
 --         dedup key and external ids stay with the stored job.
 create or replace function _skip_stored_jobs()
@@ -53,14 +53,9 @@ begin
     select r.job_id
     from import_line l
     join queue q on q.name = l.fields ->> 'queue' and q.current
-    cross join jsonb_to_record(l.fields)
-      r (job_id bigint, key text, until timestamptz, external_id text)
-    where l.type in ('dedup_key', 'external_id') and case l.type
-      when 'external_id' then _external_id_holder(q.id, r.external_id) = _successor(r.job_id)
-      else exists (
-          select from _key_row(q.id, r.key) k where k.job_id = r.job_id and k.until = r.until)
-        and not exists (select from job j where j.id = r.job_id offset 0)
-    end);
+    cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
+    where l.type = 'external_id'
+      and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));
   if cardinality(stored) = 0 then
     return 0::bigint;
   end if;
