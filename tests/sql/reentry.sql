@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(24);
+select plan(27);
 
 -- A restored job has not started.
 select create_queue(p, policy => p, keep_done => '1 day') from unnest('{short,stately}'::text[]) p;
@@ -46,6 +46,20 @@ select redrive(queue => 'q');
 select pg_temp.put_group('next', 'g');
 select results_eq($$ select payload #>> '{}', run_at from claim('q', 'w') $$,
   $$ values ('late', _now()) $$, 'a scheduled job is redriven to the present position');
+select drop_queue('q', force => true);
+
+-- History shows when a retry was due, and not the job's position in its group.
+select create_queue('q', max_attempts => 3, keep_done => '1 day');
+select pg_temp.put_group('waits', 'g'), pg_temp.put_group('runs', 'h'), pg_temp.take();
+select pg_temp.settle('retry', 'waits', $$, delay => '1 h'$$);
+select pg_temp.settle('retry', 'runs', $$, delay => '1 ms'$$);
+create temp table retried as select job_id, run_at from jobs where queue = 'q';
+select set_config('test.ahead', '1.2 s', true), pg_temp.take();
+select cancel(job_id) from retried;
+select is(d.run_at, r.run_at, 'a cancelled job keeps the time of its retry: ' || d.payload::text)
+from retried r join done_jobs d using (job_id);
+select restore_job(pg_temp.id('waits'));
+select is(state, 'scheduled', 'a restore keeps the backoff') from get_job(pg_temp.id('waits'));
 select drop_queue('q', force => true);
 
 -- Crashes of earlier attempts do not count.

@@ -5,6 +5,7 @@
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
 --         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
+--         run_at is the time at which a retry was due, and not the job's position in its group.
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
 language sql
@@ -12,7 +13,8 @@ stable
 as $$
   select
     e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
-    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
       else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
