@@ -4734,6 +4734,7 @@ comment on function _expiry_days is 'Private: returns the range of days (UTC) on
 -- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
 --         Like _watermark, it relies on the pinned search_path of the calling function.
 --         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
+--         run_at is the time at which a retry was due, and not the job's position in its group.
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
 language sql
@@ -4741,7 +4742,8 @@ stable
 as $$
   select
     e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
-    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
       else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
@@ -5356,44 +5358,25 @@ comment on function _utc_offset_change is 'Private: returns the time at which a 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A redrive calls this for each job, so it avoids a conversion through JSON.
-create or replace function _job_of_dead(dead dead_job, out j job)
-language plpgsql
+-- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
+--         The values are in the order of the columns of job.
+create or replace function _job_of_dead(d dead_job)
+returns job
+language sql
 immutable
-set search_path from current
-as $$
-begin
-  j.lane_id := _lane_id(dead.queue_id, dead.priority);
-  j.last_error := dead.error;
-  j.id := dead.id;
-  j.run_at := dead.run_at;
-  j.enqueued_at := dead.enqueued_at;
-  j.settings := dead.settings;
-  j.token := dead.token;
-  j.attempt := dead.attempt;
-  j.worker := dead.worker;
-  j.expires_at := dead.expires_at;
-  j.expires_in := dead.expires_in;
-  j.keep_done := dead.keep_done;
-  j.redrives := dead.redrives;
-  j.dedup_key := dead.dedup_key;
-  j.group_key := dead.group_key;
-  j.linked := dead.linked;
-  j.parent_id := dead.parent_id;
-  j.tree_id := dead.tree_id;
-  j.on_dead := dead.on_dead;
-  j.progress := dead.progress;
-  j.max_attempts := dead.max_attempts;
-  j.visibility_timeout := dead.visibility_timeout;
-  j.retry_backoff := dead.retry_backoff;
-  j.retry_factor := dead.retry_factor;
-  j.retry_delay := dead.retry_delay;
-  j.retry_max_delay := dead.retry_max_delay;
-  j.retry_jitter := dead.retry_jitter;
-  j.headers := dead.headers;
-  j.payload := dead.payload;
-end
-$$;
+return row(
+  d.id, _lane_id(d.queue_id, d.priority), d.run_at, d.enqueued_at, d.settings,
+  null, null, -- turn, awaited
+  d.token,
+  null, -- lease_until
+  d.attempt, d.worker, d.error, d.expires_at, d.expires_in, d.keep_done,
+  null, -- resume_at
+  d.redrives, d.dedup_key, d.group_key, d.linked,
+  null, null, -- waits_for, children
+  d.parent_id, d.tree_id, d.on_dead, d.progress, d.max_attempts, d.visibility_timeout,
+  d.retry_backoff, d.retry_factor, d.retry_delay, d.retry_max_delay, d.retry_jitter, d.headers,
+  d.payload
+)::job;
 
 comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
 
@@ -5425,13 +5408,16 @@ $$;
 
 comment on function _job_of_done is 'Private: converts a row of done_job, with its restore_data, to a row of job, by column name.';
 
--- _reenter_job: returns a stored job in the state in which it enters its queue again, and resets
--- its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.
+-- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
+-- redrive, restore or import. The caller inserts the job.
 --
--- Locks:  as _reset_side_rows.
+-- Locks:  none.
 -- Raises: nothing.
 -- Notes:  This function decides what each entry resets. A column that it does not name is kept.
---         `earliest` is the lowest run_at that the lane's watermarks allow.
+--         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
+--         of the queue version in the job's `settings`; an import does not need it.
+--         A bulk call runs this function for each job, so it reads no table. Where attempts
+--         restart, the caller also calls _reset_side_rows, once for all its jobs.
 --
 --                      redrive        restore        import            replace
 --         attempts     restart        restart        kept              restart
@@ -5442,19 +5428,21 @@ comment on function _job_of_done is 'Private: converts a row of done_job, with i
 --         dedup key    dropped        kept           kept              kept
 --
 --         A move is an import. A replacement takes most columns from the new call, so only its side
---         rows are reset here.
+--         rows are reset.
 --         A redriven or restored job never gets a lower token, so a worker with an old lease is
 --         fenced out. An imported job has a new id, so its token only shows whether it has started.
 --         An import releases a lease and refunds its attempt, unless the export marks the lease as
 --         expired. A sweep then recovers that lease like any other.
-create or replace function _reenter_job(stored job, entry text, earliest timestamptz)
+create or replace function _reenter_job(
+  stored job,
+  entry text,
+  earliest timestamptz,
+  expires_in interval default null
+)
 returns job
 language plpgsql
 volatile
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set jit = off
 as $$
 declare
   grouped constant boolean := stored.group_key is not null;
@@ -5491,31 +5479,26 @@ begin
       end if;
       stored.run_at := greatest(stored.run_at, earliest);
       return stored;
-    when 'replace' then
-      perform _reset_side_rows(stored, options => true);
-      return stored;
   end case;
 
-  perform _reset_side_rows(stored, options => false);
   stored.attempt := 0;
   stored.worker := null;
   stored.progress := null;
   stored.tree_id := null;
-  stored.expires_at := stored.run_at + coalesce(
-    stored.expires_in, (select q.expires_in from queue q where q.version = stored.settings));
+  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
   return stored;
 end
 $$;
 
-comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again, and resets its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.';
+comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again. `entry` is redrive, restore or import. The caller inserts the job.';
 
--- _reset_side_rows: deletes the side rows that describe a job's earlier attempts. With `options`,
--- it also deletes those that hold the job's options.
+-- _reset_side_rows: deletes the side rows that describe the earlier attempts of jobs. With
+-- `options`, it also deletes those that hold their options.
 --
 -- Locks:  those rows. A locked row of suspect is skipped, because its holder is deleting it.
 -- Raises: nothing.
 -- Notes:  The error history and the external ids are kept.
-create or replace function _reset_side_rows(stored job, options boolean)
+create or replace function _reset_side_rows(ids bigint[], options boolean)
 returns void
 language plpgsql
 volatile
@@ -5526,18 +5509,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if stored.token > 0 then
-    delete from suspect s
-    where s.job_id = (
-      select x.job_id from suspect x where x.job_id = stored.id for update skip locked);
-  end if;
-  if options and _has_side_rows(stored) then
-    delete from run_limit r where r.job_id = stored.id and r.token = 0;
+  delete from suspect s
+  where s.job_id = any (array(
+    select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
+  if options then
+    delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end
 $$;
 
-comment on function _reset_side_rows is 'Private: deletes the side rows that describe a job''s earlier attempts. With `options`, it also deletes those that hold the job''s options.';
+comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
@@ -6795,7 +6776,7 @@ comment on function _debounce_run_at is 'Private: returns the end of the quiet p
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim. As _reenter_job.
+-- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -6821,7 +6802,7 @@ begin
     return null;
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
-    return _reenter_job(deleted, 'replace', null);
+    perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
   return deleted;
 end
@@ -13656,7 +13637,7 @@ comment on function discard_dead is
 
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_jobs, _register_producer, _reenter_job and _restore_links.
+-- Locks:  as _lock_dead_jobs, _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
 --         if a job's parent has ended.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
@@ -13718,13 +13699,17 @@ begin
     end loop;
     with removed as (
       delete from dead_job d where d.id = any (ids)
-      returning d as dead, d.queue_id, d.group_key, d.blocks
+      returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
     ), unblocked as (
       insert into passed_over (queue_id, group_key)
       select distinct r.queue_id, r.group_key from removed r where r.blocks
     )
     insert into job overriding system value
-    select j.* from removed r, _reenter_job(_job_of_dead(r.dead), 'redrive', stamp) j;
+    select j.*
+    from removed r
+    cross join _reenter_job(r.dead, 'redrive', stamp,
+      (select q.expires_in from queue q where q.version = r.settings)) j;
+    perform _reset_side_rows(ids, options => false);
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
       perform _restore_links(ids);
@@ -14123,7 +14108,7 @@ comment on function _check_queue_options is 'Private: validates `options` of cre
 
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
--- Locks:  as _register_producer, _reenter_job and _restore_links.
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
 -- Notes:  Cancelling deleted the links to the job's prerequisites, so a job that had any is
 --         suspended instead of running before them.
@@ -14140,12 +14125,15 @@ as $$
 declare
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
   restored job := _job_of_done(ended);
+  settings queue;
 begin
-  restored := _reenter_job(restored, 'restore', _register_producer(restored.lane_id));
+  select * into settings from queue q where q.version = ended.settings;
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
   perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
   -- Release 0001 stored no restore_data.
-  restored.keep_done := coalesce(
-    restored.keep_done, (select q.keep_done from queue q where q.version = restored.settings));
+  restored.keep_done := coalesce(restored.keep_done, settings.keep_done);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
@@ -18695,6 +18683,8 @@ comment on function _import_external_ids is 'Private: assigns the external ids o
 -- Locks:  as _reserve_key, by key.
 -- Raises: JQ004 if another job holds the key of a live job.
 -- Notes:  The window of a job that has ended is skipped if its key is in use.
+--         A live job takes over the window that its original has left. Such a window survives a
+--         purge if the job was redriven, or if a producer had the key locked.
 create or replace function _import_keys()
 returns void
 language plpgsql
@@ -18706,7 +18696,7 @@ declare
   holder bigint;
 begin
   for wanted in
-    select l.line, r.key,
+    select l.line, r.key, r.job_id as old_id,
       r.job_id in (select j.id from import_line j where j.type = 'job') as live,
       _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
@@ -18719,6 +18709,12 @@ begin
     insert into dedup (queue_id, key, job_id, until, sweep_at)
     values (wanted.queue_id, wanted.key, wanted.job_id, wanted.until, wanted.sweep_at)
     on conflict do nothing;
+    continue when found;
+    update dedup d
+    set job_id = wanted.job_id
+    where d.queue_id = wanted.queue_id and d.key = wanted.key
+      and wanted.live and d.job_id = wanted.old_id and d.until = wanted.until
+      and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
     continue when holder is not null and not wanted.live;
@@ -18999,8 +18995,8 @@ comment on function _record_fields is 'Private: returns the known and the requir
 --         headers are equal. Fewer would not do: the jobs of a batch have the same enqueued_at, and
 --         in an export of their copies they can have each other's ids. A live record is imported
 --         nevertheless if the stored job has never been claimed or has been cancelled.
---         A job that has ended without a row is recognized by the dedup window that it has left, or
---         by the external id of its successor.
+--         A job that has ended without a row is recognized by the external id of its successor. A
+--         dedup window proves nothing, because it can survive a purge; see _import_keys.
 --         A job that is linked to an imported job is imported too, so that no tree is split. Its
 --         dedup key and external ids stay with the stored job.
 create or replace function _skip_stored_jobs()
@@ -19045,14 +19041,9 @@ begin
     select r.job_id
     from import_line l
     join queue q on q.name = l.fields ->> 'queue' and q.current
-    cross join jsonb_to_record(l.fields)
-      r (job_id bigint, key text, until timestamptz, external_id text)
-    where l.type in ('dedup_key', 'external_id') and case l.type
-      when 'external_id' then _external_id_holder(q.id, r.external_id) = _successor(r.job_id)
-      else exists (
-          select from _key_row(q.id, r.key) k where k.job_id = r.job_id and k.until = r.until)
-        and not exists (select from job j where j.id = r.job_id offset 0)
-    end);
+    cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
+    where l.type = 'external_id'
+      and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));
   if cardinality(stored) = 0 then
     return 0::bigint;
   end if;

@@ -1404,7 +1404,7 @@ begin
     return null;
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
-    return _reenter_job(deleted, 'replace', null);
+    perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
   return deleted;
 end
@@ -2443,7 +2443,8 @@ stable
 as $$
   select
     e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
-    case when outcome = 'acked' and e.attempt > 1 then e.run_at
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
       else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
@@ -2496,7 +2497,7 @@ declare
   holder bigint;
 begin
   for wanted in
-    select l.line, r.key,
+    select l.line, r.key, r.job_id as old_id,
       r.job_id in (select j.id from import_line j where j.type = 'job') as live,
       _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
@@ -2509,6 +2510,12 @@ begin
     insert into dedup (queue_id, key, job_id, until, sweep_at)
     values (wanted.queue_id, wanted.key, wanted.job_id, wanted.until, wanted.sweep_at)
     on conflict do nothing;
+    continue when found;
+    update dedup d
+    set job_id = wanted.job_id
+    where d.queue_id = wanted.queue_id and d.key = wanted.key
+      and wanted.live and d.job_id = wanted.old_id and d.until = wanted.until
+      and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
     continue when holder is not null and not wanted.live;
@@ -2999,12 +3006,15 @@ as $$
 declare
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
   restored job := _job_of_done(ended);
+  settings queue;
 begin
-  restored := _reenter_job(restored, 'restore', _register_producer(restored.lane_id));
+  select * into settings from queue q where q.version = ended.settings;
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
   perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
   -- Release 0001 stored no restore_data.
-  restored.keep_done := coalesce(
-    restored.keep_done, (select q.keep_done from queue q where q.version = restored.settings));
+  restored.keep_done := coalesce(restored.keep_done, settings.keep_done);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
@@ -3187,43 +3197,23 @@ return hashtextextended(concat_ws(' ', job_id, extract(epoch from enqueued_at),
 
 comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
 
-create or replace function _job_of_dead(dead dead_job, out j job)
-language plpgsql
+create or replace function _job_of_dead(d dead_job)
+returns job
+language sql
 immutable
-set search_path from current
-as $$
-begin
-  j.lane_id := _lane_id(dead.queue_id, dead.priority);
-  j.last_error := dead.error;
-  j.id := dead.id;
-  j.run_at := dead.run_at;
-  j.enqueued_at := dead.enqueued_at;
-  j.settings := dead.settings;
-  j.token := dead.token;
-  j.attempt := dead.attempt;
-  j.worker := dead.worker;
-  j.expires_at := dead.expires_at;
-  j.expires_in := dead.expires_in;
-  j.keep_done := dead.keep_done;
-  j.redrives := dead.redrives;
-  j.dedup_key := dead.dedup_key;
-  j.group_key := dead.group_key;
-  j.linked := dead.linked;
-  j.parent_id := dead.parent_id;
-  j.tree_id := dead.tree_id;
-  j.on_dead := dead.on_dead;
-  j.progress := dead.progress;
-  j.max_attempts := dead.max_attempts;
-  j.visibility_timeout := dead.visibility_timeout;
-  j.retry_backoff := dead.retry_backoff;
-  j.retry_factor := dead.retry_factor;
-  j.retry_delay := dead.retry_delay;
-  j.retry_max_delay := dead.retry_max_delay;
-  j.retry_jitter := dead.retry_jitter;
-  j.headers := dead.headers;
-  j.payload := dead.payload;
-end
-$$;
+return row(
+  d.id, _lane_id(d.queue_id, d.priority), d.run_at, d.enqueued_at, d.settings,
+  null, null, -- turn, awaited
+  d.token,
+  null, -- lease_until
+  d.attempt, d.worker, d.error, d.expires_at, d.expires_in, d.keep_done,
+  null, -- resume_at
+  d.redrives, d.dedup_key, d.group_key, d.linked,
+  null, null, -- waits_for, children
+  d.parent_id, d.tree_id, d.on_dead, d.progress, d.max_attempts, d.visibility_timeout,
+  d.retry_backoff, d.retry_factor, d.retry_delay, d.retry_max_delay, d.retry_jitter, d.headers,
+  d.payload
+)::job;
 
 comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
 
@@ -4535,14 +4525,16 @@ $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
 
-create or replace function _reenter_job(stored job, entry text, earliest timestamptz)
+create or replace function _reenter_job(
+  stored job,
+  entry text,
+  earliest timestamptz,
+  expires_in interval default null
+)
 returns job
 language plpgsql
 volatile
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set jit = off
 as $$
 declare
   grouped constant boolean := stored.group_key is not null;
@@ -4579,23 +4571,18 @@ begin
       end if;
       stored.run_at := greatest(stored.run_at, earliest);
       return stored;
-    when 'replace' then
-      perform _reset_side_rows(stored, options => true);
-      return stored;
   end case;
 
-  perform _reset_side_rows(stored, options => false);
   stored.attempt := 0;
   stored.worker := null;
   stored.progress := null;
   stored.tree_id := null;
-  stored.expires_at := stored.run_at + coalesce(
-    stored.expires_in, (select q.expires_in from queue q where q.version = stored.settings));
+  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
   return stored;
 end
 $$;
 
-comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again, and resets its side rows. `entry` is redrive, restore, import or replace. The caller inserts the job.';
+comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again. `entry` is redrive, restore or import. The caller inserts the job.';
 
 create or replace function _reject_remote_topic(topic text)
 returns void
@@ -4857,7 +4844,7 @@ begin
 end
 $$;
 
-create or replace function _reset_side_rows(stored job, options boolean)
+create or replace function _reset_side_rows(ids bigint[], options boolean)
 returns void
 language plpgsql
 volatile
@@ -4868,18 +4855,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if stored.token > 0 then
-    delete from suspect s
-    where s.job_id = (
-      select x.job_id from suspect x where x.job_id = stored.id for update skip locked);
-  end if;
-  if options and _has_side_rows(stored) then
-    delete from run_limit r where r.job_id = stored.id and r.token = 0;
+  delete from suspect s
+  where s.job_id = any (array(
+    select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
+  if options then
+    delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end
 $$;
 
-comment on function _reset_side_rows is 'Private: deletes the side rows that describe a job''s earlier attempts. With `options`, it also deletes those that hold the job''s options.';
+comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
 create or replace function _resolve_key(
   target queue,
@@ -5714,14 +5699,9 @@ begin
     select r.job_id
     from import_line l
     join queue q on q.name = l.fields ->> 'queue' and q.current
-    cross join jsonb_to_record(l.fields)
-      r (job_id bigint, key text, until timestamptz, external_id text)
-    where l.type in ('dedup_key', 'external_id') and case l.type
-      when 'external_id' then _external_id_holder(q.id, r.external_id) = _successor(r.job_id)
-      else exists (
-          select from _key_row(q.id, r.key) k where k.job_id = r.job_id and k.until = r.until)
-        and not exists (select from job j where j.id = r.job_id offset 0)
-    end);
+    cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
+    where l.type = 'external_id'
+      and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));
   if cardinality(stored) = 0 then
     return 0::bigint;
   end if;
@@ -8359,13 +8339,17 @@ begin
     end loop;
     with removed as (
       delete from dead_job d where d.id = any (ids)
-      returning d as dead, d.queue_id, d.group_key, d.blocks
+      returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
     ), unblocked as (
       insert into passed_over (queue_id, group_key)
       select distinct r.queue_id, r.group_key from removed r where r.blocks
     )
     insert into job overriding system value
-    select j.* from removed r, _reenter_job(_job_of_dead(r.dead), 'redrive', stamp) j;
+    select j.*
+    from removed r
+    cross join _reenter_job(r.dead, 'redrive', stamp,
+      (select q.expires_in from queue q where q.version = r.settings)) j;
+    perform _reset_side_rows(ids, options => false);
     if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
     then
       perform _restore_links(ids);

@@ -71,6 +71,11 @@ class Expected:
     lease_expired: bool = False
     copied: bool = False
     discarded: bool = False
+    key_released: bool = False
+    whole_tree: bool = False
+    """The operation applied to the job's parent too."""
+    retry_due: datetime | None = None
+    """The job has ended, and its last attempt was due at this time."""
 
     @property
     def live(self):

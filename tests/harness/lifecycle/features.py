@@ -13,6 +13,8 @@ class Feature:
     """The arguments of enqueue that the hooks pass, because their values are job ids."""
     replace_outcome = "replaced"
     """The outcome of an enqueue that tries to replace the job, or None if it is rejected."""
+    rest_of_batch = ""
+    """The payloads that claim_group returns after the job."""
 
     def __init__(self, queue=None, **job):
         self.queue, self.job = queue or {}, job
@@ -48,7 +50,9 @@ class Settings(Feature):
             assert getattr(queue, name) == self.queue[name], name
         if expected.live:
             job = cell.client.get_job(cell.job().job_id)
-            assert {name: getattr(job, name) for name in self.job} == self.job
+            assert {name: getattr(job, name) for name in self.job} == {
+                name: cell.options[name] for name in self.job
+            }
         super().check(cell, expected)
 
 
@@ -111,6 +115,8 @@ class InitialState(Feature):
 
 class Group(Feature):
     """The jobs a, b and c follow the job in its group, and start in order, `limit` at a time."""
+
+    rest_of_batch = "abc"
 
     def __init__(self, limit, queue=None, **job):
         super().__init__(queue, **job)
@@ -195,7 +201,7 @@ class Key(Feature):
     """A live job holds its dedup key, unless it was redriven."""
 
     def held(self, expected):
-        return expected.live and expected.fate != "redriven"
+        return expected.live and expected.fate != "redriven" and not expected.key_released
 
     def until(self, _expected):
         return None
@@ -214,7 +220,7 @@ class Window(Key):
     """The key outlasts the job, unless the job is cancelled or removed."""
 
     def held(self, expected):
-        return expected.fate not in ("cancelled", "removed")
+        return expected.fate not in ("cancelled", "removed") and not expected.key_released
 
     def until(self, expected):
         if expected.fate == "restored":
@@ -242,7 +248,7 @@ class Policy(Feature):
 
     def check(self, cell, expected):
         policy, started = self.queue["policy"], expected.claims and not expected.restarted
-        held = expected.live and expected.fate != "redriven"
+        held = expected.live and expected.fate != "redriven" and not expected.key_released
         if policy != "exclusive" and started:
             held = False
         assert cell.add("a", **self.job) == ("existing" if held else "inserted")
@@ -287,6 +293,9 @@ class Awaited(Feature):
             assert cell.run_round(cell.side) == []
             assert (cell.state("w"), cell.job("w").waits_for) == ("waiting", cell.job().job_id)
             assert cell.run_rounds() == "x"
+        if expected.whole_tree and self.link == "parent_id":
+            assert cell.state("w") is None
+            return
         succeeded = expected.live or expected.fate == "done"
         if succeeded and self.link == "parent_id":
             results = cell.client.child_results(cell.job("w").job_id)

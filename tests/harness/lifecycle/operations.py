@@ -65,8 +65,8 @@ def settle(cell, job, action, how, *errors):
 @operation("ack", "claim ack", how="one")
 @operation("ack_many", "ack_many", slow=True, how="many")
 @operation("ack and claim", "settle_and_claim", slow=True, how="combined")
-def ack(cell, how):
-    assert settle(cell, cell.claim(), "ack", how) == "acked"
+def ack(cell, how, job=None):
+    assert settle(cell, job or cell.claim(), "ack", how) == "acked"
     record(cell, "done")
 
 
@@ -89,8 +89,8 @@ def discard_done(cell):
 @operation("retry", "retry", how="one")
 @operation("retry_many", "retry_many", slow=True, how="many")
 @operation("retry and claim", "settle_and_claim", slow=True, how="combined")
-def retry(cell, how):
-    assert settle(cell, cell.claim(), "retry", how, "failure") == "retried"
+def retry(cell, how, job=None):
+    assert settle(cell, job or cell.claim(), "retry", how, "failure") == "retried"
     cell.expected.failed_at.append(cell.now)
     cell.expected.run_at = cell.now + BACKOFF
 
@@ -127,6 +127,61 @@ def suspend_and_resume(cell):
         assert cell.state() == "suspended"
         assert cell.client.resume(job_id) == "resumed"
         cell.expected.run_at = cell.expected.run_at if cell.expected.run_at > cell.now else None
+
+
+@operation("claim_group and ack", "claim_group", slow=True, action="ack")
+@operation("claim_group and retry", "claim_group", slow=True, action="retry")
+def claim_group(cell, action):
+    """Claim a batch that starts with the job, settle the job, and release the others."""
+    cell.make_ready()
+    job, *others = cell.client.claim_group(cell.q, "worker")
+    assert (job.payload, job.attempt) == ("x", cell.expected.attempt)
+    assert job.lease_until == cell.now + cell.feature.lease
+    assert "".join(each.payload for each in others) == cell.feature.rest_of_batch
+    cell.advance(SECOND)
+    {"ack": ack, "retry": retry}[action](cell, "one", job)
+    for each in others:
+        assert cell.client.release(each.job_id, each.token) == "released"
+
+
+@operation("reprioritize", "reprioritize", slow=True, priority=9)
+@operation("reprioritize retried", "reprioritize", slow=True, priority=-9, retried=True)
+def reprioritize(cell, priority, retried=False):
+    if retried:
+        retry(cell, "one")
+    assert cell.client.reprioritize(cell.job().job_id, priority) == "reprioritized"
+    assert cell.job().priority == priority
+    cell.options["priority"] = priority
+    if cell.expected.run_at <= cell.now:
+        cell.expected.run_at = None
+
+
+@operation("release_dedup_key", "release_dedup_key", job={"dedup_key": "k"}, slow=True)
+def release_dedup_key(cell):
+    held = cell.settings.get("policy") != "singleton"  # That policy uses the key as a group key.
+    before = cell.job()
+    assert cell.client.release_dedup_key(cell.q, "k") == held
+    assert not cell.client.release_dedup_key(cell.q, "k")
+    assert cell.job() == before
+    cell.expected.key_released = True
+
+
+@operation("cancel_tree", "cancel_tree", slow=True, running=False)
+@operation("cancel_tree running", "cancel_tree", slow=True, running=True)
+def cancel_tree(cell, running):
+    job = cell.claim() if running else cell.job()
+    children = cell.rows("select from pgq_sql.jobs where parent_id = %s", job.job_id)
+    assert cell.client.cancel_tree(job.job_id) == 1 + len(children) + bool(job.parent_id)
+    assert cell.client.ack(job.job_id, job.token) == "gone"
+    cell.expected.whole_tree = True
+    record(cell, "cancelled")
+
+
+@operation("cancel retried", "cancel", job={"keep_done": HOUR}, slow=True)
+def cancel_retried(cell):
+    retry(cell, "one")
+    cell.expected.retry_due = cell.expected.run_at
+    cancel(cell, running=False)
 
 
 @operation("cancel", "cancel", running=False)

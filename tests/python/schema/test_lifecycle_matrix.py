@@ -13,10 +13,8 @@ from support.cluster import new_shard
 # The other volatile public functions, except those that an observer may call.
 OTHER_FUNCTIONS = {
     "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox",
-    "repeat an operation for a tree or group": "cancel_tree pause_children resume_children"
-    " claim_group heartbeat_many",
+    "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
     "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
-    "change one field of a job": "reprioritize release_dedup_key",
     "change no job": "alter_queue pause_queue resume_queue subscribe unsubscribe schedule"
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
     " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
@@ -81,6 +79,8 @@ def check_views(cell, expected):
     assert job.enqueued_at == expected.enqueued_at
     if not expected.live:
         assert (job.state, job.ended_at) == (expected.fate, expected.fate_at)
+        if expected.retry_due:
+            assert job.run_at == expected.retry_due
         return
     assert (job.ended_at, job.lease_until, job.worker) == (None, None, None)
     assert job.redrives == (
