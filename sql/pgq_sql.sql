@@ -19451,8 +19451,10 @@ create or replace function _job_digest(
 returns bigint
 language sql
 stable
-return hashtextextended(concat_ws(' ', job_id, extract(epoch from enqueued_at),
-  case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end), 0);
+return hashtextextended(
+  concat_ws(' ', job_id, extract(epoch from enqueued_at),
+    case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end),
+  0);
 
 comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
 

@@ -17,5 +17,7 @@ create or replace function _job_digest(
 returns bigint
 language sql
 stable
-return hashtextextended(concat_ws(' ', job_id, extract(epoch from enqueued_at),
-  case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end), 0);
+return hashtextextended(
+  concat_ws(' ', job_id, extract(epoch from enqueued_at),
+    case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end),
+  0);
