@@ -169,6 +169,10 @@ create table queue (
 
 create unique index queue_name on queue (name) where current;
 create index queue_versions on queue (id, version);
+-- The predicate keeps enqueue and claim from reading old versions through this index.
+create index queue_former_name on queue (name) where not current;
+create index queue_dead_letter on queue (dead_letter_queue_id)
+where dead_letter_queue_id is not null;
 
 comment on table queue is
   'Queues, one row per version of their settings. Written by create_queue, alter_queue, '
@@ -474,6 +478,9 @@ create table passed_over (
   group_key text collate "C",
   job_id bigint
 );
+
+-- An upgrade can omit this index, so no function may require it; see up.sql of release 0003.
+create index passed_over_queue on passed_over (queue_id, job_id);
 
 -- Without a primary key, a published table needs this to allow deletes.
 alter table passed_over replica identity full;
@@ -2416,6 +2423,39 @@ return policy in ('singleton', 'stately', 'exclusive');
 
 comment on function _policy_serializes is 'Private: returns whether a queue policy runs one job per key at a time.';
 
+-- _queue_ids: returns the ids of the current queue and of the dropped queues that have a name.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The current queue is first, followed by the others in descending order of their last
+--         version. Each branch of the union has its own partial index.
+create or replace function _queue_ids(queue text)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select v.id
+    from (
+      select q.id, q.version, q.current
+      from queue q where q.name = _queue_ids.queue collate "C" and q.current
+      union all
+      select q.id, q.version, q.current
+      from queue q where q.name = _queue_ids.queue collate "C" and not q.current
+    ) v
+    group by v.id
+    order by bool_or(v.current) desc, max(v.version) desc);
+end
+$$;
+
+comment on function _queue_ids is 'Private: returns the ids of the current queue and of the dropped queues that have a name.';
+
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
 -- Locks:  none.
@@ -3689,9 +3729,7 @@ stable
 set search_path from current
 as $$
 begin
-  if queue is not null and not exists (
-    select from queue q where q.name = _check_filter.queue collate "C")
-  then
+  if queue is not null and _queue_ids(queue) = '{}' then
     perform _find_queue(queue);
   end if;
   perform _check_choice('state', state,
@@ -8470,6 +8508,27 @@ $$;
 
 comment on function _clean_up_jobs is 'Private: updates the links, dedup keys and groups of jobs that were just deleted.';
 
+-- _count_deferred_unparks: counts a queue's rows of passed_over, up to `bound`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _count_deferred_unparks(queue_id bigint, bound bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return (
+    select count(*)
+    from (
+      select from passed_over p where p.queue_id = _count_deferred_unparks.queue_id limit bound
+    ) x);
+end
+$$;
+
+comment on function _count_deferred_unparks is 'Private: counts a queue''s rows of passed_over, up to `bound`.';
+
 -- _dead_letter_jobs: moves jobs to dead_job or to a dead-letter queue and returns their number.
 --
 -- Locks:  as _register_producer, for each dead-letter queue; as _move_to_dead. The caller has
@@ -8884,6 +8943,9 @@ returns bigint
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
 set jit = off
 as $$
 declare
@@ -13490,12 +13552,8 @@ begin
     raise exception 'n is not allowed with dead_ids' using errcode = '22023';
   end if;
   if queue is not null then
-    select q.id into target
-    from queue q
-    where q.name = _lock_dead_jobs.queue collate "C"
-    order by q.current desc, q.version desc
-    limit 1;
-    if not found then
+    target := (_queue_ids(queue))[1];
+    if target is null then
       perform _find_queue(queue);
     end if;
     select coalesce(array_agg(x.id order by x.id), '{}') into ids
@@ -15489,8 +15547,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   queue_name constant text := filter ->> 'queue';
-  queue_ids constant bigint[] := array(
-    select distinct q.id from queue q where q.name = queue_name collate "C");
+  queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
   states constant jsonb := nullif(filter -> 'state', 'null');
   payload_has constant jsonb := filter -> 'payload_has';
@@ -15635,32 +15692,44 @@ set jit = off
 as $$
 declare
   states constant jsonb := filter -> 'state';
-  queue_ids constant bigint[] := array(
-    select q.id from queue q where q.name = (filter ->> 'queue') collate "C");
+  queue_ids constant bigint[] := _queue_ids(filter ->> 'queue');
+  first_lane bigint;
+  last_lane bigint;
+  ids bigint[] := '{}'::bigint[];
   earliest constant timestamptz := case when states ?| '{ready,running}' then '-infinity'
     when states ? 'scheduled' then _now() else 'infinity' end;
   latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
     when states ? 'scheduled' then '294276-01-01 UTC' else _now() end;
 begin
-  return array(
-    with recursive lanes (id) as (
-      (select j.lane_id from job j where j.lane_id > 0 order by j.lane_id desc limit 1)
-      union all
-      select (
-        select j.lane_id from job j
-        where j.lane_id < l.id and j.lane_id > 0
-        order by j.lane_id desc limit 1)
-      from lanes l where l.id is not null
-    )
-    select x.id
-    from lanes l
-    cross join lateral (
-      select j.id from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
-      offset 0
-    ) x
-    where filter ->> 'queue' is null or _queue_of(l.id) = any (queue_ids)
-    limit n);
+  for first_lane, last_lane in
+    select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
+    union all
+    select 1, 9223372036854775807 where filter ->> 'queue' is null
+  loop
+    ids := ids || array(
+      with recursive lanes (id) as (
+        (
+          select j.lane_id from job j
+          where j.lane_id between first_lane and last_lane and j.lane_id > 0
+          order by j.lane_id desc limit 1
+        )
+        union all
+        select (
+          select j.lane_id from job j
+          where j.lane_id >= first_lane and j.lane_id < l.id and j.lane_id > 0
+          order by j.lane_id desc limit 1)
+        from lanes l where l.id is not null
+      )
+      select x.id
+      from lanes l
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
+        offset 0
+      ) x
+      limit n - cardinality(ids));
+  end loop;
+  return ids;
 end
 $$;
 
@@ -15733,25 +15802,32 @@ set jit = off
 as $$
 declare
   target constant queue := case when queue is not null then _find_queue(queue) end;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
 begin
   perform _check_bound(bound);
+  if queue is null then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    origin_ids := array[target.id];
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
   return query
   with dead as (
     select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = coalesce(target.id, v.id)) q
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
     cross join lateral (
       select x.id, x.reason, x.error, x.dead_at
       from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
     ) d
     union all
     select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (
-      select v.id, v.name from queue v
-      where v.current and v.id = any (array(
-        select o.dead_letter_queue_id from queue o
-        where o.current and coalesce(target.id, o.id) in (o.id, o.dead_letter_queue_id)))
-      offset 0
-    ) q
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
@@ -18201,7 +18277,8 @@ comment on function set_shard is
   'shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating '
   'the call changes nothing. Errors: 22023, 25001, JQ004.';
 
--- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
+-- _storage_findings: returns the findings of doctor about unlogged tables, an index that the
+-- upgrade omitted, and the range of job ids.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -18224,6 +18301,14 @@ as $$
   where (c.relpersistence = 'u') <> s.unlogged
   having count(*) > 0
   union all
+  select 'warning', 'index missing', format('schema "%s"', current_schema()),
+    'without the index passed_over_queue, maintenance reads the pending unparks of all queues',
+    format('As the owner of the schema, run: drop index concurrently if exists '
+      '%1$I.passed_over_queue; create index concurrently passed_over_queue on %1$I.passed_over '
+      '(queue_id, job_id);', current_schema())
+  where not exists (
+    select from pg_index i where i.indexrelid = to_regclass('passed_over_queue') and i.indisvalid)
+  union all
   select 'warning', 'few job ids left', format('shard %s', shard_number()),
     format('%s ids are left', s.seqmax - i.last_value),
     'Move the queues to an installation with an unused shard number.'
@@ -18231,7 +18316,7 @@ as $$
   where s.seqrelid = 'job_id_seq'::regclass and s.seqmax - i.last_value < (s.seqmax - s.seqmin) / 10
 $$;
 
-comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables and the range of job ids.';
+comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables, an index that the upgrade omitted, and the range of job ids.';
 
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
@@ -18321,6 +18406,7 @@ begin
   where l.type = 'unpark';
 
   released := _import_live_jobs(existing);
+  perform _import_expired_leases();
   perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
   from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
   where l.type = 'run_limit';
@@ -18519,6 +18605,9 @@ comment on function _check_record is 'Private: validates the fields of one expor
 -- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
+--         Every table is read by queue or by job id, so other queues add no work.
+--         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
+--         error record; see _import_expired_leases. Release 0002 would reject a new field.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -18527,18 +18616,31 @@ set search_path from current
 set timezone = 'UTC'
 set intervalstyle = iso_8601
 set extra_float_digits = 1
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
 set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  names constant jsonb := (select jsonb_object_agg(q.id, q.name) from queue q);
+  names constant jsonb := (
+    select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
   crossing text;
 begin
+  -- A queue can be named twice.
+  queue_ids := array(select distinct unnest(queue_ids));
   select format('job %s of queue %s waits for job %s of queue %s',
-    l.job_id, names -> a.queue_id::text, l.on_id, names -> b.queue_id::text)
+    l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
+    l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
   into crossing
-  from link l, _queue_of_job(l.job_id) a (queue_id), _queue_of_job(l.on_id) b (queue_id)
-  where (a.queue_id = any (queue_ids)) <> (b.queue_id = any (queue_ids))
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select k.job_id, k.on_id, k.on_id as other_id from link k where k.job_id = x.id
+    union all
+    select k.job_id, k.on_id, k.job_id from link k where k.on_id = x.id and k.on_id > 0
+    offset 0
+  ) l
+  where x.outcome is null and _queue_of_job(l.other_id) <> all (queue_ids)
   limit 1;
   if found then
     raise exception 'cannot export only one of two linked jobs'
@@ -18549,99 +18651,208 @@ begin
   with recursive needed (id) as (
     select unnest(queue_ids)
     union
-    select q.dead_letter_queue_id from needed n join queue q on q.id = n.id
+    select q.dead_letter_queue_id
+    from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
   )
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current)))::text
-  from queue q
-  where q.id in (table needed)
+  from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
+  -- The subqueries sort rows instead of their longer records.
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
     || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
-  from job j
-  where _queue_of(j.lane_id) = any (queue_ids)
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) x
+    order by x.id
+  ) j
   order by j.id;
 
   return query
   select (_to_record('dead_job', names ->> d.queue_id::text, to_jsonb(d))
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress))::text
-  from dead_job d
-  where d.queue_id = any (queue_ids)
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (select * from dead_job r where r.queue_id = q.id offset 0) x
+    order by x.id
+  ) d
   order by d.id;
 
   return query
   select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress) || _json_field('result', d.result))::text
-  from (table done_job union all table done_job_legacy) d
-  where d.queue_id = any (queue_ids) and d.keep_until > clock
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from (table done_job union all table done_job_legacy) r
+      where r.queue_id = q.id and r.keep_until > clock
+      offset 0
+    ) x
+    order by x.id
+  ) d
   order by d.id;
 
   return query
-  select (_to_record('error', null, to_jsonb(e) - 'sweep_at')
-    || _json_field('details', e.details))::text
-  from job_error e
-  where coalesce(_queue_of_job(e.job_id), (
-    select d.queue_id
-    from (table done_job union all table done_job_legacy) d
-    where d.id = e.job_id and d.keep_until > clock
-    limit 1)) = any (queue_ids)
+  select (_to_record('error', null, to_jsonb(e)) || _json_field('details', e.details))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select r.job_id, r.number, r.failed_job_id, r.failed_at, r.attempt, r.worker, r.error, r.details
+    from job_error r
+    where r.job_id = x.id
+    union all
+    select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
+      j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
+    from job j
+    where j.id = x.id and j.lease_until <= clock
+    offset 0
+  ) e
   order by e.job_id, e.number;
 
   return query
   select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
-  from run_limit r
-  where r.token = 0 and coalesce(_queue_of_job(r.job_id), (
-    select d.queue_id from done_job d
-    where d.id = r.job_id and d.outcome = 'cancelled' and d.keep_until > clock
-    limit 1)) = any (queue_ids)
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
   order by r.job_id;
 
   return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
-  from link l
-  where _queue_of_job(l.job_id) = any (queue_ids)
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from link k where k.job_id = x.id offset 0) l
+  where x.outcome is null
   order by l.job_id, l.on_id;
 
   return query
   select _to_record('dedup_key', q.name, to_jsonb(d) - 'sweep_at')::text
-  from dedup d
-  join queue q on q.id = d.queue_id and q.current
-  where d.queue_id = any (queue_ids)
-    and (d.until > clock or exists (select from job j where j.id = d.job_id offset 0))
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from dedup k where k.queue_id = q.id and q.current offset 0) d
+  where d.until > clock or exists (select from job j where j.id = d.job_id offset 0)
   order by q.name, d.key;
 
+  -- An external id can name a job through one of its predecessors; see _external_id_holder.
   return query
+  with recursive named (id, holder_id) as (
+    select x.id, x.id from _exported_jobs(queue_ids, clock) x
+    union
+    select e.failed_job_id, n.holder_id
+    from named n, lateral (select * from job_error r where r.job_id = n.id offset 0) e
+    where e.failed_job_id <> e.job_id
+  ), candidate as materialized (
+    select distinct x.queue_id, x.external_id, n.holder_id
+    from named n, lateral (select * from job_external_id r where r.job_id = n.id offset 0) x
+    where x.queue_id = any (queue_ids)
+  )
   select _to_record('external_id', q.name,
-    jsonb_build_object('external_id', x.external_id, 'job_id', h.id))::text
-  from job_external_id x
-  join queue q on q.id = x.queue_id and q.current
-  cross join _external_id_holder(x.queue_id, x.external_id) h (id)
-  where x.queue_id = any (queue_ids)
-    and x.number = 1
-    and coalesce(_queue_of_job(h.id), (
-      select d.queue_id from done_job d where d.id = h.id and d.keep_until > clock limit 1
-    )) = any (queue_ids)
-  order by q.name, x.external_id;
+    jsonb_build_object('external_id', c.external_id, 'job_id', c.holder_id))::text
+  from candidate c
+  cross join lateral (select * from queue v where v.id = c.queue_id and v.current offset 0) q
+  where _external_id_holder(c.queue_id, c.external_id) = c.holder_id
+    and exists (
+      select from job_external_id f
+      where (f.external_id, f.queue_id, f.number) = (c.external_id, c.queue_id, 1)
+      offset 0)
+  order by q.name, c.external_id;
 
   return query
   select _to_record('unpark', q.name, to_jsonb(p))::text
-  from passed_over p
-  join queue q on q.id = p.queue_id and q.current
-  where p.queue_id = any (queue_ids)
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
   order by q.name, p.group_key, p.job_id;
 end
 $$;
 
 comment on function _export_records is 'Private: returns the records of the given queues, without the header and the end record.';
+
+-- _exported_jobs: returns the live, dead and unexpired done jobs of the given queues.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  outcome is null unless the job is done. The export finds the side rows of a queue through
+--         these ids, because those tables have no index by queue.
+create or replace function _exported_jobs(queue_ids bigint[], clock timestamptz)
+returns table (id bigint, outcome text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select distinct on (x.id) x.id, x.outcome
+  from unnest(queue_ids) q (id)
+  cross join lateral (
+    select j.id, null as outcome from job j
+    where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    union all
+    select d.id, null from dead_job d where d.queue_id = q.id
+    union all
+    select d.id, d.outcome from (table done_job union all table done_job_legacy) d
+    where d.queue_id = q.id and d.keep_until > clock
+    offset 0
+  ) x
+  order by x.id;
+end
+$$;
+
+comment on function _exported_jobs is 'Private: returns the live, dead and unexpired done jobs of the given queues.';
+
+-- _import_expired_leases: gives the imported expired leases the time at which they ended.
+--
+-- Locks:  none. The import has inserted the rows that it changes.
+-- Raises: nothing.
+-- Notes:  The export has that time in the job's last error record. This function deletes the entry,
+--         because the sweep that recovers the lease adds it. Without such a record, the lease ends
+--         at the import.
+create or replace function _import_expired_leases()
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lease record;
+begin
+  for lease in
+    select e.job_id, e.number, e.failed_at
+    from import_line l
+    cross join lateral (
+      select * from job_error r where r.job_id = _imported_id(l.id) order by r.number desc limit 1
+    ) e
+    where l.type = 'job'
+      and l.fields ->> 'lease_until' = '-infinity'
+      and e.attempt = (l.fields ->> 'attempt')::integer
+      and e.error = _expiry_error()
+  loop
+    delete from job_error e where e.job_id = lease.job_id and e.number = lease.number;
+    update job j set lease_until = least(j.lease_until, lease.failed_at) where j.id = lease.job_id;
+  end loop;
+end
+$$;
+
+comment on function _import_expired_leases is 'Private: gives the imported expired leases the time at which they ended.';
 
 -- _import_external_ids: assigns the external ids of an import to their jobs.
 --
@@ -18747,8 +18958,8 @@ set search_path from current
 as $$
 declare
   queue_ids constant jsonb := (
-    select jsonb_object_agg(i.old_id, q.id)
-    from import_id i join queue q on q.version = i.new_id
+    select jsonb_object_agg(i.old_id, (select q.id from queue q where q.version = i.new_id))
+    from import_id i
     where i.kind = 'settings');
   earliest jsonb;
   used record;
@@ -18818,7 +19029,9 @@ begin
       r.current, l.fields -> 'options' as options
     from import_line l
     cross join jsonb_populate_record(null::queue, l.fields) r
-    left join queue q on q.name = l.fields ->> 'queue' and q.current and r.current
+    left join lateral (
+      select v.id, v.policy from queue v where v.name = l.fields ->> 'queue' and v.current offset 0
+    ) q on r.current
     where l.type = 'queue'
     order by r.id, r.current desc
   loop
@@ -18863,10 +19076,11 @@ begin
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
 
   -- This changes nothing, but rejects a cycle.
-  perform alter_queue(q.queue, dead_letter_queue => q.dead_letter_queue)
-  from queues q
-  where q.dead_letter_queue is not null
-    and q.queue in (select l.fields ->> 'queue' from import_line l where l.type = 'queue');
+  perform alter_queue(q.name, dead_letter_queue => d.name)
+  from (select distinct l.fields ->> 'queue' from import_line l where l.type = 'queue') i (name)
+  cross join lateral (select * from queue v where v.name = i.name and v.current offset 0) q
+  cross join lateral (
+    select * from queue v where v.id = q.dead_letter_queue_id and v.current offset 0) d;
   return existing;
 end
 $$;
@@ -19014,7 +19228,8 @@ begin
   stored := array(
     select l.id
     from import_line l
-    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
     where l.id is not null and exists (
       select
       from (
@@ -19040,7 +19255,8 @@ begin
     union
     select r.job_id
     from import_line l
-    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
     cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
     where l.type = 'external_id'
       and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));
@@ -19103,6 +19319,10 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   queue_ids bigint[];
@@ -19117,8 +19337,8 @@ begin
   get diagnostics records = row_count;
   return query
   select jsonb_build_object('type', 'end', 'records', records, 'omitted', jsonb_build_object(
-    'schedules', (
-      select count(*) from schedules s where queues is null or s.queue collate "C" = any (queues)),
+    'schedules', case when queues is null then (select count(*) from schedule)
+      else (select count(*) from schedule s where s.queue = any (queues collate "C")) end,
     'subscriptions', (
       select count(*) from subscription s where s.queue_id = any (queue_ids))))::text;
 end
@@ -20478,7 +20698,8 @@ comment on function _run_maintenance is 'Private: runs the steps of _maintain_qu
 --         _sweep_external_ids.
 -- Raises: nothing.
 -- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
---         The unpark of a locked job is deferred again, so that task continues only if it shrinks.
+--         The unpark of a locked job is deferred again, so that task continues only if it shrinks
+--         or has too many rows to count.
 --         Errors, run limits and external ids are not indexed by queue, so it checks at most
 --         100 of each. A session does so once a minute, because the scan passes all deleted rows
 --         that a held snapshot can see.
@@ -20493,8 +20714,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  deferred constant bigint := (
-    select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id);
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
   errors_swept constant text := _setting_name('errors_swept');
   this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
@@ -20518,7 +20739,7 @@ begin
     perform set_config(errors_swept, this_minute, false);
   end if;
   if deferred > n then
-    if deferred > (select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id) then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
       return true;
     end if;
   end if;
@@ -21505,8 +21726,8 @@ comment on function doctor is
   'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
   'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
   'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
-  'installation records, unlogged tables, few remaining job ids, and disabled autovacuum. '
-  'Later versions may add findings.';
+  'installation records, unlogged tables, a missing index, few remaining job ids, and disabled '
+  'autovacuum. Later versions may add findings.';
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
 --
@@ -22666,10 +22887,8 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  pending constant bigint[] := array(
-    select p.queue_id from passed_over p
-    union
-    select unnest(array[e.id,
+  expiring constant bigint[] := array(
+    select distinct unnest(array[e.id,
       (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
     from (
       select _queue_of(j.lane_id) from job j
@@ -22715,7 +22934,8 @@ begin
       (select k.sweep_at from dedup k
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
-      case when q.id = any (pending) then clock end) as at
+      (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
 end

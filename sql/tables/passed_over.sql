@@ -9,6 +9,9 @@ create table passed_over (
   job_id bigint
 );
 
+-- An upgrade can omit this index, so no function may require it; see up.sql of release 0003.
+create index passed_over_queue on passed_over (queue_id, job_id);
+
 -- Without a primary key, a published table needs this to allow deletes.
 alter table passed_over replica identity full;
 

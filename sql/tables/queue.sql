@@ -34,6 +34,10 @@ create table queue (
 
 create unique index queue_name on queue (name) where current;
 create index queue_versions on queue (id, version);
+-- The predicate keeps enqueue and claim from reading old versions through this index.
+create index queue_former_name on queue (name) where not current;
+create index queue_dead_letter on queue (dead_letter_queue_id)
+where dead_letter_queue_id is not null;
 
 comment on table queue is
   'Queues, one row per version of their settings. Written by create_queue, alter_queue, '

@@ -3,8 +3,13 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {passed_over, comment},
-    {access_grant, share row exclusive}}');
+    {queue, share}, {access_grant, share row exclusive}}');
 end $$;
+
+-- A downgrade keeps these indexes, because dropping them would wait for every open transaction.
+create index if not exists queue_former_name on queue (name) where not current;
+create index if not exists queue_dead_letter on queue (dead_letter_queue_id)
+where dead_letter_queue_id is not null;
 
 -- A downgrade keeps the following objects for running calls, so they may exist.
 create sequence if not exists last_sweep minvalue -9223372036854775807 start 0;
@@ -100,4 +105,22 @@ begin
   loop
     execute statement;
   end loop;
+end $$;
+
+-- After the definitions.
+
+-- An open transaction that has claimed a job can hold a lock on passed_over, and must not prevent
+-- the upgrade. The index is omitted in that case, or if building it would delay claims. doctor then
+-- reports it. Calls queue behind the lock request, so its time limit is short.
+do $$
+declare
+  timeout constant text := current_setting('lock_timeout');
+begin
+  if to_regclass('passed_over_queue') is null and pg_relation_size('passed_over') < 10000000 then
+    perform set_config('lock_timeout', '100 ms', true);
+    create index passed_over_queue on passed_over (queue_id, job_id);
+    perform set_config('lock_timeout', timeout, true);
+  end if;
+exception when lock_not_available or deadlock_detected then
+  null;
 end $$;

@@ -10,9 +10,7 @@ stable
 set search_path from current
 as $$
 begin
-  if queue is not null and not exists (
-    select from queue q where q.name = _check_filter.queue collate "C")
-  then
+  if queue is not null and _queue_ids(queue) = '{}' then
     perform _find_queue(queue);
   end if;
   perform _check_choice('state', state,

@@ -34,12 +34,8 @@ begin
     raise exception 'n is not allowed with dead_ids' using errcode = '22023';
   end if;
   if queue is not null then
-    select q.id into target
-    from queue q
-    where q.name = _lock_dead_jobs.queue collate "C"
-    order by q.current desc, q.version desc
-    limit 1;
-    if not found then
+    target := (_queue_ids(queue))[1];
+    if target is null then
       perform _find_queue(queue);
     end if;
     select coalesce(array_agg(x.id order by x.id), '{}') into ids

@@ -57,5 +57,5 @@ comment on function doctor is
   'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
   'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
   'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
-  'installation records, unlogged tables, few remaining job ids, and disabled autovacuum. '
-  'Later versions may add findings.';
+  'installation records, unlogged tables, a missing index, few remaining job ids, and disabled '
+  'autovacuum. Later versions may add findings.';

@@ -20,10 +20,8 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  pending constant bigint[] := array(
-    select p.queue_id from passed_over p
-    union
-    select unnest(array[e.id,
+  expiring constant bigint[] := array(
+    select distinct unnest(array[e.id,
       (select q.dead_letter_queue_id from queue q where q.id = e.id and q.current)])
     from (
       select _queue_of(j.lane_id) from job j
@@ -69,7 +67,8 @@ begin
       (select k.sweep_at from dedup k
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
-      case when q.id = any (pending) then clock end) as at
+      (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
 end

@@ -29,8 +29,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   queue_name constant text := filter ->> 'queue';
-  queue_ids constant bigint[] := array(
-    select distinct q.id from queue q where q.name = queue_name collate "C");
+  queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
   states constant jsonb := nullif(filter -> 'state', 'null');
   payload_has constant jsonb := filter -> 'payload_has';

@@ -16,31 +16,43 @@ set jit = off
 as $$
 declare
   states constant jsonb := filter -> 'state';
-  queue_ids constant bigint[] := array(
-    select q.id from queue q where q.name = (filter ->> 'queue') collate "C");
+  queue_ids constant bigint[] := _queue_ids(filter ->> 'queue');
+  first_lane bigint;
+  last_lane bigint;
+  ids bigint[] := '{}'::bigint[];
   earliest constant timestamptz := case when states ?| '{ready,running}' then '-infinity'
     when states ? 'scheduled' then _now() else 'infinity' end;
   latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
     when states ? 'scheduled' then '294276-01-01 UTC' else _now() end;
 begin
-  return array(
-    with recursive lanes (id) as (
-      (select j.lane_id from job j where j.lane_id > 0 order by j.lane_id desc limit 1)
-      union all
-      select (
-        select j.lane_id from job j
-        where j.lane_id < l.id and j.lane_id > 0
-        order by j.lane_id desc limit 1)
-      from lanes l where l.id is not null
-    )
-    select x.id
-    from lanes l
-    cross join lateral (
-      select j.id from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
-      offset 0
-    ) x
-    where filter ->> 'queue' is null or _queue_of(l.id) = any (queue_ids)
-    limit n);
+  for first_lane, last_lane in
+    select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
+    union all
+    select 1, 9223372036854775807 where filter ->> 'queue' is null
+  loop
+    ids := ids || array(
+      with recursive lanes (id) as (
+        (
+          select j.lane_id from job j
+          where j.lane_id between first_lane and last_lane and j.lane_id > 0
+          order by j.lane_id desc limit 1
+        )
+        union all
+        select (
+          select j.lane_id from job j
+          where j.lane_id >= first_lane and j.lane_id < l.id and j.lane_id > 0
+          order by j.lane_id desc limit 1)
+        from lanes l where l.id is not null
+      )
+      select x.id
+      from lanes l
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
+        offset 0
+      ) x
+      limit n - cardinality(ids));
+  end loop;
+  return ids;
 end
 $$;

@@ -25,25 +25,32 @@ set jit = off
 as $$
 declare
   target constant queue := case when queue is not null then _find_queue(queue) end;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
 begin
   perform _check_bound(bound);
+  if queue is null then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    origin_ids := array[target.id];
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
   return query
   with dead as (
     select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = coalesce(target.id, v.id)) q
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
     cross join lateral (
       select x.id, x.reason, x.error, x.dead_at
       from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
     ) d
     union all
     select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (
-      select v.id, v.name from queue v
-      where v.current and v.id = any (array(
-        select o.dead_letter_queue_id from queue o
-        where o.current and coalesce(target.id, o.id) in (o.id, o.dead_letter_queue_id)))
-      offset 0
-    ) q
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )

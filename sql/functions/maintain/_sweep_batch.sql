@@ -4,7 +4,8 @@
 --         _sweep_external_ids.
 -- Raises: nothing.
 -- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
---         The unpark of a locked job is deferred again, so that task continues only if it shrinks.
+--         The unpark of a locked job is deferred again, so that task continues only if it shrinks
+--         or has too many rows to count.
 --         Errors, run limits and external ids are not indexed by queue, so it checks at most
 --         100 of each. A session does so once a minute, because the scan passes all deleted rows
 --         that a held snapshot can see.
@@ -19,8 +20,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  deferred constant bigint := (
-    select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id);
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
   errors_swept constant text := _setting_name('errors_swept');
   this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
   target queue;
@@ -44,7 +45,7 @@ begin
     perform set_config(errors_swept, this_minute, false);
   end if;
   if deferred > n then
-    if deferred > (select count(*) from passed_over p where p.queue_id = _sweep_batch.queue_id) then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
       return true;
     end if;
   end if;

@@ -86,6 +86,7 @@ begin
   where l.type = 'unpark';
 
   released := _import_live_jobs(existing);
+  perform _import_expired_leases();
   perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
   from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
   where l.type = 'run_limit';

@@ -3,6 +3,9 @@
 -- Locks:  none.
 -- Raises: JQ004 if a job is linked to a job of another queue.
 -- Notes:  The settings of their dead-letter queues are included, since the queues refer to them.
+--         Every table is read by queue or by job id, so other queues add no work.
+--         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
+--         error record; see _import_expired_leases. Release 0002 would reject a new field.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -11,18 +14,31 @@ set search_path from current
 set timezone = 'UTC'
 set intervalstyle = iso_8601
 set extra_float_digits = 1
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
 set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  names constant jsonb := (select jsonb_object_agg(q.id, q.name) from queue q);
+  names constant jsonb := (
+    select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
   crossing text;
 begin
+  -- A queue can be named twice.
+  queue_ids := array(select distinct unnest(queue_ids));
   select format('job %s of queue %s waits for job %s of queue %s',
-    l.job_id, names -> a.queue_id::text, l.on_id, names -> b.queue_id::text)
+    l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
+    l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
   into crossing
-  from link l, _queue_of_job(l.job_id) a (queue_id), _queue_of_job(l.on_id) b (queue_id)
-  where (a.queue_id = any (queue_ids)) <> (b.queue_id = any (queue_ids))
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select k.job_id, k.on_id, k.on_id as other_id from link k where k.job_id = x.id
+    union all
+    select k.job_id, k.on_id, k.job_id from link k where k.on_id = x.id and k.on_id > 0
+    offset 0
+  ) l
+  where x.outcome is null and _queue_of_job(l.other_id) <> all (queue_ids)
   limit 1;
   if found then
     raise exception 'cannot export only one of two linked jobs'
@@ -33,94 +49,128 @@ begin
   with recursive needed (id) as (
     select unnest(queue_ids)
     union
-    select q.dead_letter_queue_id from needed n join queue q on q.id = n.id
+    select q.dead_letter_queue_id
+    from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
   )
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current)))::text
-  from queue q
-  where q.id in (table needed)
+  from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
+  -- The subqueries sort rows instead of their longer records.
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
     || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
-  from job j
-  where _queue_of(j.lane_id) = any (queue_ids)
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) x
+    order by x.id
+  ) j
   order by j.id;
 
   return query
   select (_to_record('dead_job', names ->> d.queue_id::text, to_jsonb(d))
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress))::text
-  from dead_job d
-  where d.queue_id = any (queue_ids)
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (select * from dead_job r where r.queue_id = q.id offset 0) x
+    order by x.id
+  ) d
   order by d.id;
 
   return query
   select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress) || _json_field('result', d.result))::text
-  from (table done_job union all table done_job_legacy) d
-  where d.queue_id = any (queue_ids) and d.keep_until > clock
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from (table done_job union all table done_job_legacy) r
+      where r.queue_id = q.id and r.keep_until > clock
+      offset 0
+    ) x
+    order by x.id
+  ) d
   order by d.id;
 
   return query
-  select (_to_record('error', null, to_jsonb(e) - 'sweep_at')
-    || _json_field('details', e.details))::text
-  from job_error e
-  where coalesce(_queue_of_job(e.job_id), (
-    select d.queue_id
-    from (table done_job union all table done_job_legacy) d
-    where d.id = e.job_id and d.keep_until > clock
-    limit 1)) = any (queue_ids)
+  select (_to_record('error', null, to_jsonb(e)) || _json_field('details', e.details))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select r.job_id, r.number, r.failed_job_id, r.failed_at, r.attempt, r.worker, r.error, r.details
+    from job_error r
+    where r.job_id = x.id
+    union all
+    select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
+      j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
+    from job j
+    where j.id = x.id and j.lease_until <= clock
+    offset 0
+  ) e
   order by e.job_id, e.number;
 
   return query
   select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
-  from run_limit r
-  where r.token = 0 and coalesce(_queue_of_job(r.job_id), (
-    select d.queue_id from done_job d
-    where d.id = r.job_id and d.outcome = 'cancelled' and d.keep_until > clock
-    limit 1)) = any (queue_ids)
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
   order by r.job_id;
 
   return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
-  from link l
-  where _queue_of_job(l.job_id) = any (queue_ids)
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from link k where k.job_id = x.id offset 0) l
+  where x.outcome is null
   order by l.job_id, l.on_id;
 
   return query
   select _to_record('dedup_key', q.name, to_jsonb(d) - 'sweep_at')::text
-  from dedup d
-  join queue q on q.id = d.queue_id and q.current
-  where d.queue_id = any (queue_ids)
-    and (d.until > clock or exists (select from job j where j.id = d.job_id offset 0))
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from dedup k where k.queue_id = q.id and q.current offset 0) d
+  where d.until > clock or exists (select from job j where j.id = d.job_id offset 0)
   order by q.name, d.key;
 
+  -- An external id can name a job through one of its predecessors; see _external_id_holder.
   return query
+  with recursive named (id, holder_id) as (
+    select x.id, x.id from _exported_jobs(queue_ids, clock) x
+    union
+    select e.failed_job_id, n.holder_id
+    from named n, lateral (select * from job_error r where r.job_id = n.id offset 0) e
+    where e.failed_job_id <> e.job_id
+  ), candidate as materialized (
+    select distinct x.queue_id, x.external_id, n.holder_id
+    from named n, lateral (select * from job_external_id r where r.job_id = n.id offset 0) x
+    where x.queue_id = any (queue_ids)
+  )
   select _to_record('external_id', q.name,
-    jsonb_build_object('external_id', x.external_id, 'job_id', h.id))::text
-  from job_external_id x
-  join queue q on q.id = x.queue_id and q.current
-  cross join _external_id_holder(x.queue_id, x.external_id) h (id)
-  where x.queue_id = any (queue_ids)
-    and x.number = 1
-    and coalesce(_queue_of_job(h.id), (
-      select d.queue_id from done_job d where d.id = h.id and d.keep_until > clock limit 1
-    )) = any (queue_ids)
-  order by q.name, x.external_id;
+    jsonb_build_object('external_id', c.external_id, 'job_id', c.holder_id))::text
+  from candidate c
+  cross join lateral (select * from queue v where v.id = c.queue_id and v.current offset 0) q
+  where _external_id_holder(c.queue_id, c.external_id) = c.holder_id
+    and exists (
+      select from job_external_id f
+      where (f.external_id, f.queue_id, f.number) = (c.external_id, c.queue_id, 1)
+      offset 0)
+  order by q.name, c.external_id;
 
   return query
   select _to_record('unpark', q.name, to_jsonb(p))::text
-  from passed_over p
-  join queue q on q.id = p.queue_id and q.current
-  where p.queue_id = any (queue_ids)
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
   order by q.name, p.group_key, p.job_id;
 end
 $$;

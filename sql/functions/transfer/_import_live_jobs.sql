@@ -14,8 +14,8 @@ set search_path from current
 as $$
 declare
   queue_ids constant jsonb := (
-    select jsonb_object_agg(i.old_id, q.id)
-    from import_id i join queue q on q.version = i.new_id
+    select jsonb_object_agg(i.old_id, (select q.id from queue q where q.version = i.new_id))
+    from import_id i
     where i.kind = 'settings');
   earliest jsonb;
   used record;

@@ -20,7 +20,9 @@ begin
       r.current, l.fields -> 'options' as options
     from import_line l
     cross join jsonb_populate_record(null::queue, l.fields) r
-    left join queue q on q.name = l.fields ->> 'queue' and q.current and r.current
+    left join lateral (
+      select v.id, v.policy from queue v where v.name = l.fields ->> 'queue' and v.current offset 0
+    ) q on r.current
     where l.type = 'queue'
     order by r.id, r.current desc
   loop
@@ -65,10 +67,11 @@ begin
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
 
   -- This changes nothing, but rejects a cycle.
-  perform alter_queue(q.queue, dead_letter_queue => q.dead_letter_queue)
-  from queues q
-  where q.dead_letter_queue is not null
-    and q.queue in (select l.fields ->> 'queue' from import_line l where l.type = 'queue');
+  perform alter_queue(q.name, dead_letter_queue => d.name)
+  from (select distinct l.fields ->> 'queue' from import_line l where l.type = 'queue') i (name)
+  cross join lateral (select * from queue v where v.name = i.name and v.current offset 0) q
+  cross join lateral (
+    select * from queue v where v.id = q.dead_letter_queue_id and v.current offset 0) d;
   return existing;
 end
 $$;

@@ -26,7 +26,8 @@ begin
   stored := array(
     select l.id
     from import_line l
-    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
     where l.id is not null and exists (
       select
       from (
@@ -52,7 +53,8 @@ begin
     union
     select r.job_id
     from import_line l
-    join queue q on q.name = l.fields ->> 'queue' and q.current
+    cross join lateral (
+      select v.id from queue v where v.name = l.fields ->> 'queue' and v.current offset 0) q
     cross join jsonb_to_record(l.fields) r (job_id bigint, external_id text)
     where l.type = 'external_id'
       and _external_id_holder(q.id, r.external_id) = _successor(r.job_id));

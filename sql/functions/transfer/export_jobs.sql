@@ -9,6 +9,10 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   queue_ids bigint[];
@@ -23,8 +27,8 @@ begin
   get diagnostics records = row_count;
   return query
   select jsonb_build_object('type', 'end', 'records', records, 'omitted', jsonb_build_object(
-    'schedules', (
-      select count(*) from schedules s where queues is null or s.queue collate "C" = any (queues)),
+    'schedules', case when queues is null then (select count(*) from schedule)
+      else (select count(*) from schedule s where s.queue = any (queues collate "C")) end,
     'subscriptions', (
       select count(*) from subscription s where s.queue_id = any (queue_ids))))::text;
 end

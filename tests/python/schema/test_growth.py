@@ -53,6 +53,8 @@ BACKGROUND = [
     f"select enqueue(name, expires_in => '1 s') from {OTHERS}",
     f"select enqueue_tree(jsonb_build_object('queue', name, 'children', '[{{{{}}}}]'::jsonb))"
     f" from {OTHERS}",
+    f"select alter_queue(name, dead_letter_queue => 'o1') from {OTHERS} where name <> 'o1'",
+    "insert into passed_over (queue_id, group_key) select id, 'g' from queue where name ~ '^o'",
     f"select enqueue_many('q', {ONES.format('2 * {size}')}, array_fill(1, array[2 * {{size}}]))",
     f"{FAIL} from claim('q', 'w', 2 * {{size}})",
     f"""select enqueue_many('q', {ONES.format("2 * {size}")},
@@ -74,14 +76,6 @@ class Grows:
 
 def per_queue(call):
     return Grows(call, "its result covers every queue")
-
-
-def by_name(call):
-    return Grows(call, "it also finds dropped queues, whose names have no index", "queue")
-
-
-def by_dead_letter_queue(call):
-    return Grows(call, "it finds the queues that have this one as their dead-letter queue", "queue")
 
 
 def by_worker(call):
@@ -158,13 +152,9 @@ CALLS = {
     "pause_queue": "pause_queue('q')",
     "resume_queue": "resume_queue('q')",
     "purge_queue": "purge_queue('plain')",
-    "drop_queue": by_dead_letter_queue("drop_queue('plain', true)"),
-    "export_jobs": Grows(
-        "export_jobs('{{plain}}')", "it scans each table once, for any set of queues"
-    ),
-    "import_jobs": Grows(
-        "import_jobs({export})", "it maps the names of all queues to ids", "queue"
-    ),
+    "drop_queue": "drop_queue('plain', true)",
+    "export_jobs": ["export_jobs('{{plain}}')", "export_jobs('{{routed,letters}}')"],
+    "import_jobs": "import_jobs({export})",
     "cancel": "cancel({waiting})",
     "cancel_tree": "cancel_tree({parent})",
     "restore_job": "restore_job({cancelled})",
@@ -177,30 +167,31 @@ CALLS = {
     "pause_children": "pause_children({parent})",
     "resume_children": "resume_children({parent})",
     "reprioritize": "reprioritize({waiting}, 5)",
-    "redrive": ["redrive(array[{dead}])", by_name("redrive(queue => 'q', n => 5)")],
+    "redrive": ["redrive(array[{dead}])", "redrive(queue => 'q', n => 5)"],
     "redrive_queue": "redrive_queue('letters')",
-    "discard_dead": ["discard_dead(array[{dead}])", by_name("discard_dead(queue => 'q', n => 5)")],
+    "discard_dead": ["discard_dead(array[{dead}])", "discard_dead(queue => 'q', n => 5)"],
     "unblock_group": "unblock_group('q', 'blocked')",
     "blocked_groups": per_queue("blocked_groups()"),
     "change_jobs": [
-        by_name("change_jobs('cancel', '{{\"queue\": \"plain\"}}')"),
+        "change_jobs('cancel', '{{\"queue\": \"plain\"}}')",
         Grows(
             "change_jobs('redrive', '{{\"queue\": \"q\"}}', n => 5)",
             "no index orders a queue's jobs by id, so a page can cost as much as reading the queue",
         ),
     ],
     "count_dead_by_error": [
-        by_dead_letter_queue("count_dead_by_error('q', 10)"),
+        "count_dead_by_error('q', 10)",
         per_queue("count_dead_by_error()"),
     ],
     "count_dead_letters": "count_dead_letters('routed')",
-    "count_jobs": [by_name("count_jobs('plain')"), per_queue("count_jobs()")],
-    "count_matching": by_name('count_matching(\'{{"queue": "plain"}}\')'),
-    "find_jobs": by_name('find_jobs(\'{{"queue": "plain"}}\')'),
+    "count_jobs": ["count_jobs('plain')", per_queue("count_jobs()")],
+    "count_matching": 'count_matching(\'{{"queue": "plain"}}\')',
+    "find_jobs": 'find_jobs(\'{{"queue": "plain"}}\')',
     "list_jobs": [
-        by_name("list_jobs('plain')"),
-        by_name("list_jobs(n => 5)"),
-        by_name("list_jobs(state => 'dead', n => 5)"),
+        "list_jobs('plain')",
+        "list_jobs('dropped')",
+        "list_jobs(n => 5)",
+        "list_jobs(state => 'dead', n => 5)",
     ],
     "queue_stats": ["queue_stats('plain')", "queue_stats('q', 10)"],
     "queue_series": ["queue_series('q')", per_queue("queue_series()")],
@@ -244,6 +235,7 @@ def build(conn, size, role):
         select create_queue('q', keep_done => '1 day', dead_group => 'block');
         select create_queue(name) from unnest('{plain,idle,letters}'::text[]) name;
         select create_queue('routed', dead_letter_queue => 'letters'), enqueue('plain');
+        select create_queue('dropped'), drop_queue('dropped');
         select subscribe('t', 'q'), schedule('s', 'q', every => '1 day')""")
     values = {name: conn.execute(query).fetchone()[0] for name, query in JOBS.items()}
     values["export"] = scalar(conn, "select quote_literal(array(select export_jobs('{plain}')))")
