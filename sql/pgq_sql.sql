@@ -1245,8 +1245,6 @@ comment on column queue_option.value is 'Value of the option.';
 --
 -- Claims insert rows and never update one, so they do not wait for each other. The position only
 -- selects the next group, and is not exported.
---
--- _defer_group_unparks stores the position of sweeps under _sweep_cursor_id.
 create table group_cursor (
   lane_id bigint not null,
   step bigint not null,
@@ -1260,6 +1258,23 @@ comment on column group_cursor.lane_id is 'Id of the lane.';
 comment on column group_cursor.step is 'One more than the step that the claim read.';
 comment on column group_cursor.writer is 'Transaction id, which distinguishes concurrent claims.';
 comment on column group_cursor.group_key is 'The last group visited. The next has a lower key.';
+
+-- group_sweep: the group at which the next sweep of a queue continues its search for stranded jobs.
+--
+-- A sweep deletes the row and inserts another if it does not reach the last group. Concurrent
+-- sweeps can leave several rows, of which the next one uses the highest key. It is not exported.
+create table group_sweep (
+  queue_id bigint not null,
+  writer bigint not null,
+  group_key text collate "C" not null,
+  primary key (queue_id, writer)
+);
+
+comment on table group_sweep is
+  'Positions of sweeps among the groups of a queue. Written by _defer_group_unparks.';
+comment on column group_sweep.queue_id is 'Id of the queue.';
+comment on column group_sweep.writer is 'Transaction id, which distinguishes concurrent sweeps.';
+comment on column group_sweep.group_key is 'The first group that the next sweep examines.';
 
 -- queue_minute: the time series of each queue, for the minutes in which it was not idle.
 --
@@ -1965,19 +1980,6 @@ immutable
 return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
-
--- _sweep_cursor_id: returns the lane_id under which group_cursor stores where the next sweep of a
--- queue's groups begins. No lane has this id.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _sweep_cursor_id(queue_id bigint)
-returns bigint
-language sql
-immutable
-return -queue_id;
-
-comment on function _sweep_cursor_id is 'Private: returns the lane_id under which group_cursor stores where the next sweep of a queue''s groups begins. No lane has this id.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
@@ -5835,7 +5837,7 @@ comment on function _blocked_in_group is 'Private: returns whether a retried or 
 -- _defer_group_unparks: records the groups that have both parked jobs and a free slot. If n is not
 -- null, it examines only the next n groups.
 --
--- Locks:  the row of group_cursor that it deletes (SKIP LOCKED).
+-- Locks:  the row of group_sweep that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
@@ -5860,11 +5862,11 @@ begin
     return;
   elsif n is not null then
     with taken as (
-      delete from group_cursor c
+      delete from group_sweep c
       where c.ctid = any (array(
         select x.ctid
-        from group_cursor x
-        where x.lane_id = _sweep_cursor_id(target.id)
+        from group_sweep x
+        where x.queue_id = target.id
         for update skip locked))
       returning c.group_key
     )
@@ -5911,8 +5913,8 @@ begin
     )
     select l.key from line l limit n + 1);
   if cardinality(keys) > n then
-    insert into group_cursor (lane_id, step, writer, group_key)
-    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    insert into group_sweep (queue_id, writer, group_key)
+    values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
     keys := keys[:n];
   end if;
   insert into passed_over (queue_id, group_key)
@@ -8626,9 +8628,8 @@ begin
   delete from group_cursor d where d.ctid = any (array(
     select x.ctid from group_cursor x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
-  delete from group_cursor d where d.ctid = any (array(
-    select x.ctid from group_cursor x
-    where x.lane_id = _sweep_cursor_id(queue_id) limit n for update skip locked));
+  delete from group_sweep d where d.ctid = any (array(
+    select x.ctid from group_sweep x where x.queue_id = queue_id limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -18158,7 +18159,7 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor']),
+          'sweep_cursor', 'group_sweep']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

@@ -2,8 +2,6 @@
 --
 -- Claims insert rows and never update one, so they do not wait for each other. The position only
 -- selects the next group, and is not exported.
---
--- _defer_group_unparks stores the position of sweeps under _sweep_cursor_id.
 create table group_cursor (
   lane_id bigint not null,
   step bigint not null,

@@ -1263,11 +1263,11 @@ begin
     return;
   elsif n is not null then
     with taken as (
-      delete from group_cursor c
+      delete from group_sweep c
       where c.ctid = any (array(
         select x.ctid
-        from group_cursor x
-        where x.lane_id = _sweep_cursor_id(target.id)
+        from group_sweep x
+        where x.queue_id = target.id
         for update skip locked))
       returning c.group_key
     )
@@ -1314,8 +1314,8 @@ begin
     )
     select l.key from line l limit n + 1);
   if cardinality(keys) > n then
-    insert into group_cursor (lane_id, step, writer, group_key)
-    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    insert into group_sweep (queue_id, writer, group_key)
+    values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
     keys := keys[:n];
   end if;
   insert into passed_over (queue_id, group_key)
@@ -1596,9 +1596,8 @@ begin
   delete from group_cursor d where d.ctid = any (array(
     select x.ctid from group_cursor x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
-  delete from group_cursor d where d.ctid = any (array(
-    select x.ctid from group_cursor x
-    where x.lane_id = _sweep_cursor_id(queue_id) limit n for update skip locked));
+  delete from group_sweep d where d.ctid = any (array(
+    select x.ctid from group_sweep x where x.queue_id = queue_id limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
@@ -6222,7 +6221,7 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor']),
+          'sweep_cursor', 'group_sweep']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -6424,14 +6423,6 @@ end
 $$;
 
 comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
-
-create or replace function _sweep_cursor_id(queue_id bigint)
-returns bigint
-language sql
-immutable
-return -queue_id;
-
-comment on function _sweep_cursor_id is 'Private: returns the lane_id under which group_cursor stores where the next sweep of a queue''s groups begins. No lane has this id.';
 
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
@@ -9558,6 +9549,9 @@ comment on sequence last_sweep is
 
 comment on sequence sweep_cursor is 'Where the next sweep starts. Written by sweep.';
 
+comment on table group_sweep is
+  'Positions of sweeps among the groups of a queue. Written by _defer_group_unparks.';
+
 comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
 
 comment on table remote_subscription is
@@ -9571,6 +9565,12 @@ comment on table schedule_declaration is 'Lists of schedules. Written by declare
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
+
+comment on column group_sweep.group_key is 'The first group that the next sweep examines.';
+
+comment on column group_sweep.queue_id is 'Id of the queue.';
+
+comment on column group_sweep.writer is 'Transaction id, which distinguishes concurrent sweeps.';
 
 comment on column job.redrives is
   'Number of redrives; null means none. A job with options in side tables starts with 0 instead, '

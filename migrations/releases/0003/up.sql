@@ -35,6 +35,13 @@ create table if not exists schedule_owner (
   changed_at timestamptz not null
 );
 
+create table if not exists group_sweep (
+  queue_id bigint not null,
+  writer bigint not null,
+  group_key text collate "C" not null,
+  primary key (queue_id, writer)
+);
+
 create table if not exists moved_jobs (
   first_id bigint not null,
   last_id bigint primary key,
@@ -97,7 +104,8 @@ begin
     from (
       values ('last_sweep'::regclass, 'timeline'::regclass), ('sweep_cursor', 'timeline'),
         ('moved_jobs', 'queue'), ('remote_subscription', 'subscription'),
-        ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule')
+        ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule'),
+        ('group_sweep', 'group_cursor')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

@@ -25,9 +25,8 @@ begin
   delete from group_cursor d where d.ctid = any (array(
     select x.ctid from group_cursor x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));
-  delete from group_cursor d where d.ctid = any (array(
-    select x.ctid from group_cursor x
-    where x.lane_id = _sweep_cursor_id(queue_id) limit n for update skip locked));
+  delete from group_sweep d where d.ctid = any (array(
+    select x.ctid from group_sweep x where x.queue_id = queue_id limit n for update skip locked));
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x
     where x.lane_id between first_lane and last_lane limit n for update skip locked));

@@ -1,7 +1,7 @@
 -- _defer_group_unparks: records the groups that have both parked jobs and a free slot. If n is not
 -- null, it examines only the next n groups.
 --
--- Locks:  the row of group_cursor that it deletes (SKIP LOCKED).
+-- Locks:  the row of group_sweep that it deletes (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
@@ -26,11 +26,11 @@ begin
     return;
   elsif n is not null then
     with taken as (
-      delete from group_cursor c
+      delete from group_sweep c
       where c.ctid = any (array(
         select x.ctid
-        from group_cursor x
-        where x.lane_id = _sweep_cursor_id(target.id)
+        from group_sweep x
+        where x.queue_id = target.id
         for update skip locked))
       returning c.group_key
     )
@@ -77,8 +77,8 @@ begin
     )
     select l.key from line l limit n + 1);
   if cardinality(keys) > n then
-    insert into group_cursor (lane_id, step, writer, group_key)
-    values (_sweep_cursor_id(target.id), 0, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    insert into group_sweep (queue_id, writer, group_key)
+    values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
     keys := keys[:n];
   end if;
   insert into passed_over (queue_id, group_key)

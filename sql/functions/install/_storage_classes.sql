@@ -30,7 +30,7 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor']),
+          'sweep_cursor', 'group_sweep']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

@@ -77,4 +77,4 @@ def test_sweep_does_not_wait_for_the_position_of_another(queue, connect):
     connect(autocommit=False).execute("select pgq_sql.sweep_queue('q', 4)")
     queue.execute("set lock_timeout = '5 s'")
     queue.execute("select sweep(4)")
-    assert scalar(queue, "select count(*) from group_cursor") == 2
+    assert scalar(queue, "select count(*) from group_sweep") == 2

@@ -84,16 +84,16 @@ def test_successive_sweeps_examine_every_group(queue):
     queue.execute("delete from job where lease_until is not null")
     stranded = "select count from sweep(4) where task = 'stranded'"
     assert [scalar(queue, stranded) for _ in range(3)] == [4, 4, 2]
-    assert scalar(queue, "select count(*) from group_cursor") == 0
+    assert scalar(queue, "select count(*) from group_sweep") == 0
 
 
 def test_drop_queue_deletes_the_position_of_sweeps(queue):
     stop_groups(queue, 10)
     claim_and_count_locks(queue)
     queue.execute("select sweep(4)")
-    assert scalar(queue, "select count(*) from group_cursor") == 1
+    assert scalar(queue, "select count(*) from group_sweep") == 1
     queue.execute("select drop_queue('q', force => true)")
-    assert scalar(queue, "select count(*) from group_cursor") == 0
+    assert scalar(queue, "select count(*) from group_sweep") == 0
 
 
 def advance_tail(conn):
