@@ -38,3 +38,11 @@ def stop_groups(conn, groups, state="running"):
         size = min(groups - start, 250)
         assert scalar(conn, CONSUME[state], size) == size
     fill(conn, groups)
+
+
+def advance_tail(conn):
+    """Sweeps twice, each time later than the interval between two watermarks."""
+    for _ in range(2):
+        conn.execute("""select set_config('test.ahead',
+            (current_setting('test.ahead')::interval + '2 s')::text, false)""")
+        conn.execute("select sweep()")

@@ -16,6 +16,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
   evaluated bigint[];
   candidates bigint[];
 begin
@@ -23,7 +24,7 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity')) state (turn, since)
       cross join lateral (
         select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
         from job j
@@ -31,6 +32,7 @@ begin
           and j.group_key = g.key
           and j.turn = state.turn
           and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id

@@ -4,6 +4,7 @@
 -- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
 --         and is not blocked runs its first job. Other groups use _next_in_groups.
+--         The first test reads backward, because the entries of finished jobs precede the others.
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -26,15 +27,16 @@ declare
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
+          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
           offset 0)
         and not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn > _turn_holds_slot()
-            and j.turn <> _turn_holds_slot()
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
           offset 0)
         and not exists (
           select from dead_job d

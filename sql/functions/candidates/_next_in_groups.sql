@@ -34,18 +34,17 @@ declare
     select case when heads.ready then heads.ctid end
     from unnest(groups, shares) g (key, share)
     cross join lateral (
-      select case when count(*) < target.group_limit
-        then coalesce(run, target.group_limit - count(*)) else 0 end as free
+      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
+        target.group_limit - count(*) filter (where not holder.waits) as free
       from (
-        select
+        select j.ctid, j.lease_until is null as waits
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = _turn_holds_slot()
           and j.run_at >= tail
-          and j.lease_until is not null
         union all
-        select
+        select null, false
         from dead_job d
         cross join generate_series(1, target.group_limit)
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -62,11 +61,7 @@ declare
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_holds_slot()
-              and j.run_at >= tail
-              and j.lease_until is null
+            where j.ctid = any (slots.waiting)
           )
           union all
           (
@@ -111,7 +106,7 @@ declare
           )
         ) l
         order by l.begun desc, l.due, l.id
-        limit slots.free
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
       where first.ready or run is not null
       limit g.share

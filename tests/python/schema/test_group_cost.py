@@ -3,7 +3,7 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.groups import GROUP_LOCKS, PARKED, fill, prepare, stop_groups
+from support.groups import GROUP_LOCKS, PARKED, advance_tail, fill, prepare, stop_groups
 from support.sql import scalar
 
 LOAD = """select from enqueue_many(
@@ -94,14 +94,6 @@ def test_drop_queue_deletes_the_position_of_sweeps(queue):
     assert scalar(queue, "select count(*) from group_sweep") == 1
     queue.execute("select drop_queue('q', force => true)")
     assert scalar(queue, "select count(*) from group_sweep") == 0
-
-
-def advance_tail(conn):
-    """Sweeps twice, each time later than the interval between two watermarks."""
-    for _ in range(2):
-        conn.execute("""select set_config('test.ahead',
-            (current_setting('test.ahead')::interval + '2 s')::text, false)""")
-        conn.execute("select sweep()")
 
 
 @pytest.mark.parametrize(
