@@ -5,18 +5,22 @@
  * A job may be parked only if the transaction that frees the slot will see it. So when no
  * transaction is open and no job is running, the next claim must find a job if one exists.
  *
+ * A claim assigns the slot under the group lock. Parking only tests that lock, and relies on the row
+ * lock of the slot holder. If it cannot get that, it takes the group lock and defers an unpark.
+ *
  * Jobs are ordered by index. Each SQL statement is one step. row[j] is the committed version of job
  * j, and row[j + JOBS] is the version seen by the transaction that has locked it.
  */
 #define JOBS 3
 #define CLAIMERS 2
 #define ENDERS 2
+#define MAX_OPEN 3                     /* transactions that can be open at once */
 
 /* Each fault removes one safeguard. Define at most one. */
 #ifdef GROUP_NOT_LOCKED
 #define group_is_free true
 #else
-#define group_is_free (group_lock == 0)
+#define group_is_free (group_lock == 0 || group_lock == me)
 #endif
 #ifdef HOLDER_NOT_LOCKED
 #define holder_is_lockable true
@@ -35,8 +39,14 @@
 #else
 #define PASSED_OVER 1
 #endif
+#ifdef CONTENTION_NOT_RECORDED
+#define CONTENTION_RECORDED 0
+#else
+#define CONTENTION_RECORDED 1
+#endif
 
 #define me (_pid + 1)
+#define may_begin (!quiescent && open < MAX_OPEN)
 #define NONE JOBS
 #define job(j) row[(j) + JOBS * (locked[j] == me)]
 #define lockable(j) (locked[j] == 0 || locked[j] == me)
@@ -96,7 +106,8 @@ inline unpark_next() {
   }
   i = 0;
   if
-  :: !changed && (is_parked(0) || is_parked(1) || is_parked(2)) -> inserts_retry = PASSED_OVER
+  :: !changed && (is_parked(0) || is_parked(1) || is_parked(2)) ->
+    inserts_retry = inserts_retry | PASSED_OVER
   :: else
   fi
 }
@@ -115,60 +126,94 @@ inline scan_group() {
   i = 0
 }
 
-/* _claim_grouped */
-inline claim() {
+/* _park_group_jobs. The second test of the group lock can only skip this step, and is left out. */
+inline park_jobs() {
+  d_step {
+    for (i : 0 .. JOBS - 1) {
+      if
+      :: job(i).state == ready && lockable(i) -> lock(i); job(i).state = parked; changed = 1
+      :: else
+      fi
+    }
+    i = 0; seen = 0
+  }
+}
+
+/* _backlogged_groups, _lock_is_free and _slot_holders. Clears `seen` if there is nothing to do. */
+inline find_backlog() {
+  scan_group();
+  seen = seen && group_is_free; holder = (seen -> holder : 0); first = 0
+}
+
+/* The rest of _park_group_backlog. The caller need not hold the group lock. */
+inline park_backlog() {
   if
-  :: d_step { passed_over -> passed_over = 0; deletes_retry = 1; unpark_next() }    /* _retry_unparks */
-  :: !passed_over
-  fi;
-  do
-  :: d_step {                          /* _next_in_groups, then claim that job */
-      changed = 0;
-      scan_group();
-      if
-      :: holder != NONE && job(holder).state == requeued -> first = holder
-      :: holder != NONE && job(holder).state == running -> first = NONE
-      :: else
-      fi;
-      if
-      :: first != NONE && job(first).state != parked && lockable(first) ->
-        lock(first); job(first).state = running; taken = 1
-      :: else
-      fi;
-      holder = 0; first = 0; seen = 0
+  :: d_step { holder == NONE -> unpark_next(); seen = 0; holder = 0 }
+  :: d_step {
+      holder != NONE && holder_is_lockable ->
+#ifndef HOLDER_NOT_LOCKED
+      lock(holder); job(holder).awaited = 1;
+#endif
+      holder = 0
     };
+    park_jobs()
+  /* The holder may be ending. A large backlog is parked anyway, and a small one is skipped. */
+  :: d_step {
+      holder != NONE && !holder_is_lockable && group_is_free ->
+      group_lock = me; inserts_retry = inserts_retry | CONTENTION_RECORDED; holder = 0
+    };
+    park_jobs()
+  :: d_step { holder != NONE && !holder_is_lockable -> seen = 0; holder = 0 }
+  fi
+}
+
+/* One round of _claim_grouped, up to the lease. */
+inline lease_next() {
+  d_step {                             /* _scan_candidates tries the lock; _next_in_groups */
+    scan_group();
     if
-    :: taken -> break
+    :: holder != NONE && job(holder).state == requeued -> first = holder; seen = 1
+    :: holder != NONE && job(holder).state == running -> first = NONE; seen = 0
     :: else
     fi;
-    d_step { scan_group() };                 /* _park_group_backlog */
-    d_step {
-      if
-      :: seen && holder == NONE -> unpark_next()
-      :: seen && holder != NONE && holder_is_lockable ->
-#ifndef HOLDER_NOT_LOCKED
-        lock(holder); job(holder).awaited = 1;
-#endif
-        for (i : 0 .. JOBS - 1) {
-          if
-          :: job(i).state == ready && lockable(i) -> lock(i); job(i).state = parked; changed = 1
-          :: else
-          fi
-        }
-        i = 0
-      :: else
-      fi;
-      holder = 0; first = 0; seen = 0
-    };
+    if
+    :: seen && group_is_free -> group_lock = me
+    :: else -> first = NONE
+    fi;
+    if
+    :: first != NONE && !is_parked(first) && lockable(first) ->
+      lock(first); job(first).state = running; taken = 1
+    :: else
+    fi;
+    holder = 0; first = 0; seen = 0; changed = 0
+  }
+}
+
+/*
+ * _claim_grouped. An atomic sequence joins a statement with the tests of local variables after it,
+ * which saves states.
+ */
+inline claim() {
+  do
+  :: atomic { lease_next(); if :: taken -> taken = 0; break :: else fi };
+    atomic { find_backlog(); if :: !seen -> break :: else fi };
+    park_backlog();
     if
     :: changed
     :: else -> break
     fi
-  od;
-  taken = 0; changed = 0
+  od
 }
 
-/* enqueue deletes_retry no group or row lock. */
+/* _retry_unparks */
+inline retry_unparks() {
+  if
+  :: passed_over -> passed_over = 0; deletes_retry = 1; unpark_next(); changed = 0
+  :: else
+  fi
+}
+
+/* enqueue takes no group or row lock. */
 active [JOBS] proctype producer() {
 end:
   d_step { !quiescent -> row[_pid].state = ready }
@@ -180,7 +225,7 @@ active [CLAIMERS] proctype claimer() {
 
 end:
   do
-  :: d_step { !quiescent && group_is_free -> group_lock = me; open++ };
+  :: d_step { may_begin -> open++; retry_unparks() };
     claim();
     if
     :: d_step { end_transaction(true) }
@@ -197,7 +242,7 @@ active [ENDERS] proctype finisher() {
 end:
   do
   :: atomic {
-      !quiescent -> open++;
+      may_begin;
       if
       :: n = 0
       :: n = 1
@@ -206,18 +251,15 @@ end:
       if
       :: locked[n] == 0 && row[n].state == running -> lock(n); job(n).state = requeued
       :: locked[n] == 0 && is_live(n) -> must_unpark = is_awaited; lock(n); job(n).state = gone
-      :: else
+      :: else -> n = 0; goto end
       fi;
-      n = 0
+      n = 0; open++
     };
-    if
+    do
     :: d_step { must_unpark -> unpark_next(); must_unpark = 0; changed = 0 }      /* _release_keys_and_slots */
-    :: !must_unpark
-    fi;
-    if
-    :: d_step { end_transaction(true) }
-    :: d_step { end_transaction(false) }
-    fi
+    :: atomic { !must_unpark -> d_step { end_transaction(true) }; goto end }
+    :: atomic { !must_unpark -> d_step { end_transaction(false) }; goto end }
+    od
   od
 }
 
@@ -226,9 +268,9 @@ active proctype last() {
   byte i, holder, first;
   bit seen, taken, changed, inserts_retry, deletes_retry;
 
-  atomic { open == 0 -> quiescent = 1; open = 1 };
+  d_step { open == 0 -> quiescent = 1; open = 1; retry_unparks() };
   claim();
-  d_step {
+  atomic {
     end_transaction(true);
     assert(row[0].state == running || row[1].state == running || row[2].state == running ||
       !is_live(0) && !is_live(1) && !is_live(2))
