@@ -21865,6 +21865,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
   evaluated bigint[];
   candidates bigint[];
 begin
@@ -21872,7 +21873,8 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued()), (_turn_unparked())) state (turn)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
       cross join lateral (
         select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
         from job j
@@ -21880,6 +21882,7 @@ begin
           and j.group_key = g.key
           and j.turn = state.turn
           and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id
@@ -21959,6 +21962,7 @@ comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies
 -- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
 --         and is not blocked runs its first job. Other groups use _next_in_groups.
+--         The first test reads backward, because the entries of finished jobs precede the others.
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -21981,15 +21985,16 @@ declare
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn = _turn_holds_slot()
-            and j.run_at >= tail
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
+          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
           offset 0)
         and not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
-            and j.turn > _turn_holds_slot()
-            and j.turn <> _turn_holds_slot()
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
           offset 0)
         and not exists (
           select from dead_job d
@@ -22199,18 +22204,17 @@ declare
     select case when heads.ready then heads.ctid end
     from unnest(groups, shares) g (key, share)
     cross join lateral (
-      select case when count(*) < target.group_limit
-        then coalesce(run, target.group_limit - count(*)) else 0 end as free
+      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
+        target.group_limit - count(*) filter (where not holder.waits) as free
       from (
-        select
+        select j.ctid, j.lease_until is null as waits
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = _turn_holds_slot()
           and j.run_at >= tail
-          and j.lease_until is not null
         union all
-        select
+        select null, false
         from dead_job d
         cross join generate_series(1, target.group_limit)
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -22227,11 +22231,7 @@ declare
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_holds_slot()
-              and j.run_at >= tail
-              and j.lease_until is null
+            where j.ctid = any (slots.waiting)
           )
           union all
           (
@@ -22276,7 +22276,7 @@ declare
           )
         ) l
         order by l.begun desc, l.due, l.id
-        limit slots.free
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
       where first.ready or run is not null
       limit g.share

@@ -87,6 +87,7 @@ inline end_transaction(commits) {
     :: else
     fi
   }
+  changed = 0;
   if :: group_lock == me -> group_lock = 0 :: else fi;
   passed_over = passed_over | (commits -> inserts_retry : deletes_retry);
   inserts_retry = 0; deletes_retry = 0; i = 0; open--;
@@ -167,7 +168,7 @@ inline park_backlog() {
   fi
 }
 
-/* One round of _claim_grouped, up to the lease. */
+/* Selects and leases the next job. */
 inline lease_next() {
   d_step {                             /* _scan_candidates tries the lock; _next_in_groups */
     scan_group();
@@ -189,19 +190,13 @@ inline lease_next() {
   }
 }
 
-/*
- * _claim_grouped. An atomic sequence joins a statement with the tests of local variables after it,
- * which saves states.
- */
+/* One round of _claim_grouped. `atomic` joins a statement with the local tests after it. */
 inline claim() {
   do
   :: atomic { lease_next(); if :: taken -> taken = 0; break :: else fi };
     atomic { find_backlog(); if :: !seen -> break :: else fi };
     park_backlog();
-    if
-    :: changed
-    :: else -> break
-    fi
+    break
   od
 }
 
@@ -219,13 +214,14 @@ end:
   d_step { !quiescent -> row[_pid].state = ready }
 }
 
+/* Runs one round. Only `last` repeats it, which keeps the search small. */
 active [CLAIMERS] proctype claimer() {
   byte i, holder, first;
   bit seen, taken, changed, inserts_retry, deletes_retry;
 
 end:
   do
-  :: d_step { may_begin -> open++; retry_unparks() };
+  :: d_step { may_begin -> open++ };
     claim();
     if
     :: d_step { end_transaction(true) }
@@ -234,7 +230,7 @@ end:
   od
 }
 
-/* Finishes a job (ack, cancel and similar calls) or requeues it (retry). */
+/* Finishes a job (ack, cancel and similar calls), requeues it (retry), or sweeps. */
 active [ENDERS] proctype finisher() {
   byte i, n;
   bit must_unpark, changed, inserts_retry, deletes_retry;
@@ -251,6 +247,7 @@ end:
       if
       :: locked[n] == 0 && row[n].state == running -> lock(n); job(n).state = requeued
       :: locked[n] == 0 && is_live(n) -> must_unpark = is_awaited; lock(n); job(n).state = gone
+      :: passed_over -> d_step { retry_unparks() }
       :: else -> n = 0; goto end
       fi;
       n = 0; open++
@@ -269,7 +266,13 @@ active proctype last() {
   bit seen, taken, changed, inserts_retry, deletes_retry;
 
   d_step { open == 0 -> quiescent = 1; open = 1; retry_unparks() };
-  claim();
+  do
+  :: claim();
+    if
+    :: changed
+    :: else -> break
+    fi
+  od;
   atomic {
     end_transaction(true);
     assert(row[0].state == running || row[1].state == running || row[2].state == running ||

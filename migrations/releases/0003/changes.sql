@@ -1765,6 +1765,49 @@ $$;
 
 comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
 
+create or replace function _evaluate_group_heads(target queue, groups text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  evaluated bigint[];
+  candidates bigint[];
+begin
+  for round in 1..10 loop
+    candidates := array(
+      select x.id
+      from unnest(groups) g (key)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
+      cross join lateral (
+        select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = state.turn
+          and j.turn <> _turn_holds_slot()
+          and coalesce(j.resume_at, j.run_at) >= state.since
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit target.group_limit + 10
+      ) x
+      where x.unevaluated);
+    exit when candidates in ('{}', evaluated);
+    perform _evaluate_deps(candidates);
+    evaluated := candidates;
+  end loop;
+end
+$$;
+
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -2385,6 +2428,70 @@ end
 $$;
 
 comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
+
+create or replace function _first_in_groups(
+  target queue,
+  groups text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  heads constant tid[] := array(
+    select
+      case when not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn > _turn_holds_slot()
+            and j.turn <> _turn_holds_slot()
+          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+          offset 0)
+        and not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+          offset 0)
+        and not exists (
+          select from dead_job d
+          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+            and d.queue_id = target.id
+            and d.group_key = g.key
+            and d.blocks
+          offset 0)
+      then (
+        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = _turn_queued()
+          and coalesce(j.resume_at, j.run_at) >= tail
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+      ) end
+    from unnest(groups) g (key));
+begin
+  if array_position(heads, null) is null then
+    return heads;
+  end if;
+  return array_remove(heads, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
+    null, tail, clock, null);
+end
+$$;
 
 create or replace function _flag_linked(ids bigint[])
 returns void
@@ -3892,18 +3999,17 @@ declare
     select case when heads.ready then heads.ctid end
     from unnest(groups, shares) g (key, share)
     cross join lateral (
-      select case when count(*) < target.group_limit
-        then coalesce(run, target.group_limit - count(*)) else 0 end as free
+      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
+        target.group_limit - count(*) filter (where not holder.waits) as free
       from (
-        select
+        select j.ctid, j.lease_until is null as waits
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = _turn_holds_slot()
           and j.run_at >= tail
-          and j.lease_until is not null
         union all
-        select
+        select null, false
         from dead_job d
         cross join generate_series(1, target.group_limit)
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -3920,11 +4026,7 @@ declare
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
             from job j
-            where _queue_of(j.lane_id) = target.id
-              and j.group_key = g.key
-              and j.turn = _turn_holds_slot()
-              and j.run_at >= tail
-              and j.lease_until is null
+            where j.ctid = any (slots.waiting)
           )
           union all
           (
@@ -3969,7 +4071,7 @@ declare
           )
         ) l
         order by l.begun desc, l.due, l.id
-        limit slots.free
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
       where first.ready or run is not null
       limit g.share

@@ -7,8 +7,8 @@ begin
 end $$;
 
 -- At the next downgrade.
-drop table if exists moved_jobs, remote_subscription, schedule_declaration, schedule_owner;
+drop table if exists
+  group_sweep, moved_jobs, remote_subscription, schedule_declaration, schedule_owner;
 drop sequence if exists last_sweep, sweep_cursor;
 drop type if exists job_request;
-drop table if exists group_sweep;
 drop index if exists queue_former_name, queue_dead_letter, passed_over_queue;

@@ -24,7 +24,8 @@ begin
     candidates := array(
       select x.id
       from unnest(groups) g (key)
-      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity')) state (turn, since)
+      cross join (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'))
+        state (turn, since)
       cross join lateral (
         select j.id, _needs_evaluation(j.linked, j.children) as unevaluated
         from job j

@@ -68,7 +68,6 @@ EQUIVALENT = {
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
-    "_next_in_groups/comparison/count(*) < target.group_limit": "no slot is free at the boundary",
     "_park_group_backlog/comparison/cardinality(holders) > target.group_limit": (
         "no holder is in excess at the boundary"
     ),

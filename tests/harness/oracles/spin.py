@@ -68,7 +68,7 @@ def search(case: Case) -> Outcome:
         run("spin", "-a", *defines, str(case.model))
         run("cc", "-O1", "-w", kind, f"-DMEMLIM={MEMORY_LIMIT_MB}", "-o", "pan", "pan.c")
         began = time.monotonic()
-        output = run("./pan", "-m100000", *(["-l"] if terminates else []))
+        output = run("./pan", "-m1000000", *(["-l"] if terminates else []))
         seconds = time.monotonic() - began
     states = re.search(r"(\S+) states, stored", output)
     violation = re.search(r"^pan:1: (.*) \(at depth", output, re.MULTILINE)
