@@ -165,3 +165,21 @@ def test_large_history_is_deleted_a_few_rows_at_a_time(db):
         select ack(job_id, token) from claim('q', 'w')""")
     set_clock(db, 30 * 86400)
     assert sweep_until_finished(db, "sweep(32)", "select count(*) from done_job") == [20, 9, 1, 1]
+
+
+@pytest.mark.slow
+def test_the_limits_are_those_of_the_manual(db):
+    db.execute("""
+        select create_queue('r'), enqueue('r');
+        select enqueue('r', depends_on => '{1}') from generate_series(1, 3500);
+        select ack(job_id, token) from claim('r', 'w');
+        select enqueue_many('q', array_fill('1'::jsonb, '{120000}'), expires_in => '1 s');
+        select enqueue('q')""")
+    parked = [scalar(db, PARKED)]
+    set_clock(db, 2)
+    for _ in range(3):
+        db.execute("select claim('r', 'w')")
+        parked.append(scalar(db, PARKED))
+    assert parked == [2499, 1499, 499, 0]
+    set_clock(db, 10)
+    assert [scalar(db, CLAIM) for _ in range(3)] == [0, 0, 1]
