@@ -14,6 +14,7 @@ TESTS = Path(__file__).resolve().parents[1] / "python"
 NAMES = ("quick", "full", "versioned", "python")
 
 FULL = (
+    "django_app",
     "docs",
     "faults",
     "install",
@@ -66,6 +67,7 @@ The marker `one_version` leaves out a case whose SQL another case of the same te
 """
 
 PYTHON = (
+    "django_app",
     "handlers",
     "integrations/test_logging_setups.py",
     "integrations/test_task_arguments.py",
@@ -75,7 +77,7 @@ PYTHON = (
     "worker/test_processes.py",
     "worker/test_tracebacks.py",
 )
-"""Tests of annotations, asyncio, child processes, context variables and tracebacks.
+"""Tests of annotations, asyncio, child processes, context variables, tracebacks and Django 6.
 
 They may import only the packages of the extra `dev-python`.
 """

@@ -1,0 +1,1 @@
+"""The Django app. Requires the `django` extra."""
