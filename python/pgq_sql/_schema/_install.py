@@ -104,6 +104,17 @@ def is_newer(run: Run, schema: str, found: str) -> bool:
     return False
 
 
+def reported(run: Run, schema: str) -> str:
+    """Return the release that the schema's functions report; `base` if they cannot be called."""
+    return _call(run, schema, "schema_version") or BASE
+
+
+def has_reached(run: Run, schema: str, release: str) -> bool:
+    """Return whether the schema is at `release` or later. Raises as `is_newer` does."""
+    found = reported(run, schema)
+    return is_newer(run, schema, found) or at_least(release, found) == found
+
+
 def at_least(target: str, found: str) -> str:
     """Return the release at which an upgrade ends; it never goes back."""
     return max(target, found, key=_number)
@@ -251,7 +262,7 @@ def status(conn: psycopg.Connection[Any], schema: str) -> Status:
             return Status(BASE)
         # A concurrent installation may have committed since the first read.
         empty = installed(conn, schema) == BASE
-        release = _call(run, schema, "schema_version") or BASE
+        release = reported(run, schema)
         is_newer(run, schema, release)
         return Status(release, damaged=empty)
     if is_newer(run, schema, recorded):

@@ -94,7 +94,7 @@ def upgrade(release: str, *, first_step: bool = True) -> list[str]:
 
     `first_step=False` omits statements that only the first step of a migration would run.
     """
-    changes = (*_install(_before(release), release, first_step), *_drop_retired(release))
+    changes = (*_install(before(release), release, first_step), *_drop_retired(release))
     return [_online(read(f"{release}/up.sql"), changes, release)]
 
 
@@ -109,7 +109,7 @@ def downgrade(release: str, *, removing: bool = False, first_step: bool = True) 
     if release == FIRST:
         return [*tables]
     tables = (f"set local pgq_install.removing = {'on' if removing else 'off'};", *tables)
-    previous = _before(release)
+    previous = before(release)
     kept = {*definitions(previous), *(_private_functions(release) if keeps else ())}
     changes = (*_install(release, previous, first_step), *_drop(release, kept))
     return [_online(tables, changes, previous)]
@@ -120,7 +120,7 @@ def drop_kept(release: str) -> list[str]:
     _, keeps, script = _text(f"{release}/down.sql").partition(_AT_NEXT_DOWNGRADE)
     if not keeps:
         return []
-    added = _private_functions(release) - definitions(_before(release)).keys()
+    added = _private_functions(release) - definitions(before(release)).keys()
     return [*_drop(release, definitions(release).keys() - added), *split(script)]
 
 
@@ -133,7 +133,7 @@ def definitions(release: str) -> Definitions:
     """Return all functions, views and comments of a release."""
     if release == BASE:
         return {}
-    return _definitions.load(_folder().joinpath(release), definitions(_before(release)))
+    return _definitions.load(_folder().joinpath(release), definitions(before(release)))
 
 
 def _install(start: str, end: str, first_step: bool) -> Iterator[str]:
@@ -205,7 +205,8 @@ def _online(tables: tuple[str, ...], changes: tuple[str, ...], end: str) -> str:
     ))  # fmt: skip
 
 
-def _before(release: str) -> str:
+def before(release: str) -> str:
+    """Return the previous release, which is `base` for the first."""
     return path()[path().index(release) - 1]
 
 

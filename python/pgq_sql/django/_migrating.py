@@ -1,0 +1,162 @@
+"""Runs the SQL of the schema releases in Django's migrations."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from itertools import groupby
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import migrations, router
+from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db.backends.base.schema import BaseDatabaseSchemaEditor
+from django.db.migrations.operations.base import Operation
+
+from .._db._timeouts import LIFT_DURATION_LIMITS
+from .._schema import _install, _releases
+from .._schema._releases import BASE
+from . import _settings
+
+LABEL = "pgq_sql"
+
+# The lock makes a job that is being enqueued either visible to the query or fail.
+_REJECT_JOBS = """\
+do $$
+declare
+  holding text;
+begin
+  if current_setting('pgq_install.release') <> 'base' then
+    lock table all_jobs in share mode;
+    select string_agg(distinct queue, ', ') into holding from all_jobs;
+  end if;
+  if holding is not null then
+    raise exception 'removing schema % would delete the jobs of these queues: %',
+      quote_ident(current_schema()), holding
+      using errcode = 'object_in_use',
+        hint = 'Delete each queue first: manage.py pgq queue drop NAME --force';
+  end if;
+end $$;"""
+
+
+class Migration(migrations.Migration):
+    """The migration to the release whose number begins the migration's name."""
+
+    def __init__(self, name: str, app_label: str) -> None:
+        super().__init__(name, app_label)
+        self.release = Release(name.partition("_")[0])
+        self.operations = [self.release]  # type: ignore[misc]
+
+
+class Release(Operation):
+    """Upgrades the schema to a release, or downgrades it to the one before."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.previous = _releases.before(name)
+        # `combine_steps` sets these from the plan of `migrate`.
+        self.end: str | None = None
+        self.removal_follows = False
+
+    def describe(self) -> str:
+        return f"Schema release {self.name} of pgq_sql"
+
+    def state_forwards(self, *_: Any, **__: Any) -> None:
+        """Leave the state as it is, because the schema has no models."""
+
+    def database_forwards(  # type: ignore[override]
+        self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any
+    ) -> None:
+        if not holds_schema(editor.connection.alias):
+            return
+        if editor.collect_sql:
+            _collect(editor, self.previous, self.name)
+        else:
+            upgrade(editor.connection, self.end or self.name)
+
+    def database_backwards(  # type: ignore[override]
+        self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any
+    ) -> None:
+        if not holds_schema(editor.connection.alias):
+            return
+        if editor.collect_sql:
+            _collect(editor, self.name, self.previous)
+            return
+        end, schema = self.end or self.previous, _settings.current().schema
+        with runner(editor.connection) as run:
+            for statement in _begin(schema, removing=self.removal_follows or end == BASE):
+                run(statement)
+            _install.apply(run, schema, partial(_install.at_most, end))
+
+
+def combine_steps(plan: Sequence[tuple[migrations.Migration, bool]] = (), **_: Any) -> None:
+    """Make the first of several migrations do the work of all, as `pgq migrate` does.
+
+    Django commits each migration separately. Running calls survive one committed change of release,
+    but not two in quick succession, and a failure must not leave a release in between.
+    """
+    ours = [one.release for one, _ in plan if isinstance(one, Migration)]
+    if not ours:
+        return
+    if not plan[0][1]:
+        ours[0].end = ours[-1].name
+        return
+    ours[0].removal_follows = ours[-1].previous == BASE
+    # Another app's migration that is reversed between two of these may need the schema.
+    for _, adjacent in groupby((one for one, _ in plan), key=lambda one: one.app_label):
+        if releases := [one.release for one in adjacent if isinstance(one, Migration)]:
+            releases[0].end = releases[-1].previous
+
+
+def holds_schema(alias: str) -> bool:
+    """Return whether the migrations run on a database."""
+    return alias == _settings.current().database and router.allow_migrate(alias, LABEL)
+
+
+def upgrade(connection: BaseDatabaseWrapper, end: str) -> None:
+    """Upgrade the schema in a transaction that has just begun, unless it is at `end` or later."""
+    schema = _settings.current().schema
+    with runner(connection) as run:
+        for statement in _begin(schema):
+            run(statement)
+        # Without work to do, the role does not have to own the schema.
+        if not _install.has_reached(run, schema, end):
+            _install.apply(run, schema, partial(_install.at_least, end))
+
+
+@contextmanager
+def runner(connection: BaseDatabaseWrapper) -> Iterator[_install.Run]:
+    """Yield a function that runs a statement verbatim on one of Django's connections."""
+    require_postgresql(connection)
+    with connection.cursor() as cursor:
+
+        def run(statement: str) -> Any:
+            cursor.execute(statement)
+            return cursor
+
+        yield run
+
+
+def require_postgresql(connection: BaseDatabaseWrapper) -> None:
+    """Raise ImproperlyConfigured for another kind of database."""
+    if connection.vendor != "postgresql":
+        raise ImproperlyConfigured(
+            f"pgq_sql needs PostgreSQL, but database {connection.alias!r} is"
+            f" {connection.display_name}"
+        )
+
+
+def _begin(schema: str, *, removing: bool = False) -> Iterator[str]:
+    yield _install.READ_COMMITTED
+    yield f"{LIFT_DURATION_LIMITS};"
+    if removing:
+        yield from (*_install.prelude(schema), _REJECT_JOBS, *_install.postlude())
+
+
+def _collect(editor: BaseDatabaseSchemaEditor, start: str, end: str) -> None:
+    """Add one step to the output of `sqlmigrate`."""
+    require_postgresql(editor.connection)
+    schema = _settings.current().schema
+    editor.collected_sql += _begin(schema, removing=end == BASE)
+    editor.collected_sql += _install.script(schema, start, end)

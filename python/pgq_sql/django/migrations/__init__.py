@@ -1,0 +1,1 @@
+"""One migration for each schema release. The number in its name selects the release."""
