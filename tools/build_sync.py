@@ -21,6 +21,7 @@ NAMES = {
     "AsyncCursor": "Cursor",
     "AsyncJoinable": "Joinable",
     "AsyncPool": "Pool",
+    "async_default_of": "default_of",
     "async_evaluated": "evaluated",
     "async_joined": "joined",
     "async_polled": "polled",

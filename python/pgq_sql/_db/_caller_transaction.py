@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 import psycopg
+from psycopg.rows import tuple_row
 
 from . import _drivers
 from ._drivers import AsyncFetch, Fetch
+from ._records import Texts
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection as SAConnection
@@ -52,6 +56,52 @@ _AsyncSQLAlchemy: TypeAlias = "SAAsyncConnection | AsyncSession | async_scoped_s
 _AsyncPsycopg: TypeAlias = "psycopg.AsyncConnection[Any] | psycopg.AsyncCursor[Any]"
 AsyncJoinable: TypeAlias = "_AsyncPsycopg | _AsyncSQLAlchemy | AsyncpgConnection"
 """The types that `AsyncClient` accepts as `conn=`. A call never commits or rolls back."""
+Current: TypeAlias = "Callable[[], Joinable | AsyncJoinable | None]"
+"""Returns the default connection of a call, or None for one of the client's own."""
+
+
+@dataclass(frozen=True)
+class _Bridged:
+    """A synchronous connection that is the default connection of an async call."""
+
+    conn: Any
+
+    async def fetch(self, text: str, values: Texts) -> Sequence[Any]:
+        if not _is_django(self.conn):
+            # This blocks the event loop, as the application's own use of the connection does.
+            return self._fetch(text, values)
+        from asgiref.sync import sync_to_async
+
+        # Django keeps the connection of a request in the thread that runs its ORM calls.
+        return await sync_to_async(self._fetch)(text, values)
+
+    def _fetch(self, text: str, values: Texts) -> Sequence[Any]:
+        target = joined(self.conn)
+        if isinstance(target, psycopg.Connection):
+            cursor = psycopg.Cursor(target, row_factory=tuple_row)
+            return _drivers.through_cursor(lambda: cursor)(text, values)
+        return target(text, values)
+
+
+def default_of(current: Current) -> Any:
+    """Return the default connection for a synchronous call, or None."""
+    if _is_async(conn := current()):
+        raise TypeError(
+            f"the default connection is a {_type_name(conn)}, which only an async call can use,"
+            " such as async_enqueue"
+        )
+    return conn
+
+
+def async_default_of(current: Current) -> Any:
+    """Return the default connection for an async call, or None."""
+    conn = current()
+    return conn if conn is None or _is_async(conn) else _Bridged(conn)
+
+
+def _is_async(conn: object) -> bool:
+    native = isinstance(conn, psycopg.AsyncConnection | psycopg.AsyncCursor)
+    return native or bool(_from_async_sqlalchemy(conn) or _from_asyncpg(conn))
 
 
 def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
@@ -75,6 +125,8 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
         return conn
     if isinstance(conn, psycopg.AsyncCursor):
         return conn.connection
+    if isinstance(conn, _Bridged):
+        return conn.fetch
     fetch = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)
     if fetch is None:
         raise TypeError(
@@ -107,17 +159,22 @@ def _from_async_sqlalchemy(conn: object) -> AsyncFetch | None:
     return None
 
 
-def _from_django(conn: Any) -> Fetch | None:
-    if "django.db" in sys.modules:
-        from django.db.backends.base.base import BaseDatabaseWrapper
-        from django.utils.connection import ConnectionProxy
+def _is_django(conn: object) -> bool:
+    if "django.db" not in sys.modules:
+        return False
+    from django.db.backends.base.base import BaseDatabaseWrapper
+    from django.utils.connection import ConnectionProxy
 
-        if isinstance(conn, BaseDatabaseWrapper | ConnectionProxy):
-            # Django also uses ConnectionProxy for caches, which have no vendor.
-            if (vendor := getattr(conn, "vendor", "no database")) != "postgresql":
-                raise TypeError(f"conn must be connected to PostgreSQL, not {vendor}")
-            return _drivers.through_cursor(conn.cursor)
-    return None
+    return isinstance(conn, BaseDatabaseWrapper | ConnectionProxy)
+
+
+def _from_django(conn: Any) -> Fetch | None:
+    if not _is_django(conn):
+        return None
+    # Django also uses ConnectionProxy for caches, which have no vendor.
+    if (vendor := getattr(conn, "vendor", "no database")) != "postgresql":
+        raise TypeError(f"conn must be connected to PostgreSQL, not {vendor}")
+    return _drivers.through_cursor(conn.cursor)
 
 
 def _from_psycopg2(conn: object) -> Fetch | None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeVar, overload
 
+from .._db._caller_transaction import Current
 from . import AsyncClient, Client
 from ._async.database import Database as AsyncDatabase
 from ._async.isolation import keeps_snapshot as async_keeps_snapshot
@@ -30,6 +31,7 @@ __all__ = [
     "default_wait_hooks",
     "for_handlers",
     "for_worker",
+    "joining",
     "keeps_snapshot",
     "queue_transaction",
     "read_committed",
@@ -55,6 +57,15 @@ def with_database(client: C, database: Database | AsyncDatabase) -> C:
     origin: Any = client
     clone: C = origin._with(database)
     return clone
+
+
+def joining(client: C, current: Current | None) -> C:
+    """Return a copy of the client whose calls without `conn` run on `current()`.
+
+    If `current` is None or returns None, they use the client's own connections. An async client
+    also accepts a synchronous connection. The copies for workers and handlers have no `current`.
+    """
+    return with_database(client, client._database.joining(current))
 
 
 def for_handlers(client: C, limit: int, label: str | None = None) -> C:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from functools import cached_property, partial
 from typing import Any, TypeVar
 
+from .._db._caller_transaction import Current
 from .._db._json import round_trip
 from ..client import AsyncClient, Client
-from ..client._internal import database_of, for_handlers, with_database
+from ..client._internal import database_of, for_handlers, joining, with_database
 from ..errors import InvalidState
 
 C = TypeVar("C", Client, AsyncClient)
@@ -17,18 +19,36 @@ C = TypeVar("C", Client, AsyncClient)
 class Clients:
     """The clients of a registry. Those that it creates close with their origin or this object."""
 
-    def __init__(self, client: Client | AsyncClient, other: AsyncClient | None = None) -> None:
+    def __init__(
+        self,
+        client: Client | AsyncClient,
+        other: AsyncClient | None = None,
+        current: Current | None = None,
+    ) -> None:
         if not isinstance(client, Client | AsyncClient):
             raise TypeError(f"client must be a Client or AsyncClient, not {type(client).__name__}")
         if other and not (isinstance(client, Client) and isinstance(other, AsyncClient)):
             raise TypeError("two clients must be a Client and an AsyncClient, in that order")
+        if current is not None and not callable(current):
+            raise TypeError(
+                f"conn must be a function that returns a connection, not {type(current).__name__}"
+            )
+        self.current = current
         self._given = [client, other] if other else [client]
         self.has_async = isinstance(self._given[-1], AsyncClient)
+        self._on_shards: dict[tuple[str, str], Clients] = {}
+        self._for_transactions: dict[object, Any] = {}
+
+    @cached_property
+    def custom_round_trips(self) -> list[Callable[[object], object]]:
         databases = [database_of(one) for one in self._given]
-        self.custom_round_trips = [
+        return [
             partial(round_trip, one.dumps, one.loads) for one in databases if one.dumps or one.loads
         ]
-        self._on_shards: dict[tuple[str, str], Clients] = {}
+
+    def joined(self, client: C) -> C:
+        """Return a client whose calls run on the registry's default connection, if it has one."""
+        return client if self.current is None else joining(client, self.current)
 
     def at_server_of(self, worker: Client | AsyncClient) -> Clients:
         """Return clients for the server of a worker, which differs if the tasks use a router."""
@@ -50,15 +70,14 @@ class Clients:
     def async_(self) -> AsyncClient:
         return self._get(AsyncClient)
 
-    # Job transactions get their own connections, which the worker's concurrency limits.
-
-    @cached_property
-    def transactions(self) -> Client:
-        return self._own(self.sync, for_handlers(self.sync, sys.maxsize))
-
-    @cached_property
-    def async_transactions(self) -> AsyncClient:
-        return self._own(self.async_, for_handlers(self.async_, sys.maxsize))
+    def for_transactions(self, client: C) -> C:
+        """Return a copy with connections for job transactions, which the worker's slots limit."""
+        database = database_of(client)  # that of Django's clients changes with the settings
+        if database not in self._for_transactions:
+            created = self._own(client, for_handlers(client, sys.maxsize))
+            self._for_transactions.setdefault(database, created)
+        found: C = self._for_transactions[database]
+        return found
 
     def _get(self, kind: type[C]) -> C:
         for client in self._given:
@@ -73,9 +92,8 @@ class Clients:
                 f"the tasks have no {kind.__name__}",
                 hint="With a pool or a client subclass, pass both: Tasks(client, async_client).",
             )
-        return self._own(
-            given, kind(dsn, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
-        )
+        created = kind(dsn, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
+        return self._own(given, joining(created, origin.current))
 
     def _own(self, origin: Client | AsyncClient, client: C) -> C:
         database_of(client).close_with(database_of(origin), self)

@@ -43,7 +43,7 @@ def current_job() -> RunningJob:
     job, clients = _require_running()
     if isinstance(job, RunningJob):
         return job
-    return RunningJob(**_with_client(job, clients.transactions))
+    return RunningJob(**_with_client(job, clients.for_transactions(clients.sync)))
 
 
 def async_current_job() -> AsyncRunningJob:
@@ -51,7 +51,7 @@ def async_current_job() -> AsyncRunningJob:
     job, clients = _require_running()
     if isinstance(job, AsyncRunningJob):
         return job
-    return AsyncRunningJob(**_with_client(job, clients.async_transactions))
+    return AsyncRunningJob(**_with_client(job, clients.for_transactions(clients.async_)))
 
 
 def _require_running() -> tuple[HeldJob, Clients]:

@@ -11,8 +11,9 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Protocol, TypeVar, Unpack, overload
 
-from .._db._caller_transaction import AsyncJoinable, Joinable
+from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from ..client import AsyncClient, Client
+from ..client._internal import database_of
 from ..errors import InvalidArgument, NotAllowed
 from ..words import Misfire, Overlap
 from ..worker import AsyncWorker, Consumer, Schedule, Worker
@@ -49,6 +50,9 @@ class Tasks(TaskRegistry):
     One client serves both sync and async calls, unless it uses a pool or is a subclass. In that
     case, pass both a `Client` and an `AsyncClient` if you make both kinds of call.
 
+    `conn` is a function that returns the application's current session or connection. An enqueue
+    runs in its transaction, or in a transaction of its own if the function returns None.
+
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 
     `application` names the owner of the schedules. By default, two `Tasks` objects are versions of
@@ -60,13 +64,14 @@ class Tasks(TaskRegistry):
         client: Client | AsyncClient,
         async_client: AsyncClient | None = None,
         *,
+        conn: Current | None = None,
         middleware: Iterable[Callable[[Any], Any]] = (),
         application: str | None = None,
     ) -> None:
         self._application = application
         self._module: str = sys._getframe(1).f_globals.get("__name__", "__main__")
         self._queue_settings: dict[str, dict[str, Any]] = {}
-        self._clients = Clients(client, async_client)
+        self._clients = Clients(client, async_client, conn)
         self._middleware = tuple(middleware)
         self._tasks: dict[str, AnyTask] = {}
         self._schedules: dict[str, Schedule] = {}
@@ -196,8 +201,14 @@ class Tasks(TaskRegistry):
     def bind(
         self, client: Client | AsyncClient, async_client: AsyncClient | None = None
     ) -> Iterator[None]:
-        """Use other clients in every thread until the block ends, for example in a test."""
-        previous, self._clients = self._clients, Clients(client, async_client)
+        """Use other clients in every thread until the block ends, for example in a test.
+
+        Enqueues still run on the default connection, if the tasks have one.
+        """
+        previous, bound = self._clients, Clients(client, async_client)
+        # The test helpers bind a client that already runs in the test's transaction.
+        bound.current = None if database_of(client).current else previous.current
+        self._clients = bound
         try:
             yield
         finally:

@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeV
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
+from ..client import AsyncClient, Client
+from ..client._internal import joining
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
 from ..worker._internal import with_create_hint
 from . import _definition
-from ._clients import Clients
+from ._clients import C, Clients
 from ._codec import Codec
 from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
 
@@ -58,7 +60,7 @@ class TaskJob(Generic[T]):
 
         Also raises `ResultNotKept` if the job stored no result, unless the task is `-> None`.
         """
-        client = self._clients.sync
+        client = self._reader()
         value = client.wait(self.job_id, timeout)
         if value is None and self.task._codec().returns_value:
             self._require_kept(client.get_result(self.job_id))
@@ -66,7 +68,7 @@ class TaskJob(Generic[T]):
 
     async def async_result(self, timeout: float | timedelta | None = None) -> T:
         """The asyncio version of `result`."""
-        client = self._clients.async_
+        client = await self._async_reader()
         value = await client.wait(self.job_id, timeout)
         if value is None and self.task._codec().returns_value:
             self._require_kept(await client.get_result(self.job_id))
@@ -78,14 +80,28 @@ class TaskJob(Generic[T]):
         A finished job has progress only while history keeps it.
         """
         with requires("observer"):
-            found = self._clients.sync.get_job(self.job_id)
+            found = self._reader().get_job(self.job_id)
         return found and found.progress
 
     async def async_get_progress(self) -> Any:
         """The asyncio version of `get_progress`."""
         with requires("observer"):
-            found = await self._clients.async_.get_job(self.job_id)
+            found = await (await self._async_reader()).get_job(self.job_id)
         return found and found.progress
+
+    def _reader(self) -> Client:
+        """Return a client that sees the job. Only an uncommitted job needs the default connection.
+
+        A query would otherwise begin a transaction in the application's session, and leave it open.
+        """
+        client = self._clients.sync
+        hidden = self._clients.current and client.get_result(self.job_id) is None
+        return self._clients.joined(client) if hidden else client
+
+    async def _async_reader(self) -> AsyncClient:
+        client = self._clients.async_
+        hidden = self._clients.current and await client.get_result(self.job_id) is None
+        return self._clients.joined(client) if hidden else client
 
     def _require_kept(self, found: JobResult | None) -> None:
         if not (found and found.kept):
@@ -122,6 +138,7 @@ class Task(Generic[P, R, T]):
         self._consumer = consumer
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
         self._overrides: dict[str, Any] = {}
+        self._autocommit = False
         # Annotations may refer to classes that are defined after the function.
         self._codec = cache(partial(Codec, name, function))
 
@@ -154,11 +171,22 @@ class Task(Generic[P, R, T]):
         return cast("str", self._options()["queue"])
 
     def using(
-        self, *, conn: Joinable | AsyncJoinable | None = None, **options: Unpack[JobOptions]
+        self,
+        *,
+        conn: Joinable | AsyncJoinable | None = None,
+        autocommit: bool = False,
+        **options: Unpack[JobOptions],
     ) -> Self:
-        """Return a copy that enqueues with these options, and in the transaction of `conn`."""
-        clone = copy.copy(self)
-        joined = {} if conn is None else {"conn": conn}
+        """Return a copy that enqueues with these options, and in the transaction of `conn`.
+
+        With `autocommit=True`, each enqueue commits at once on one of the client's own connections.
+        Either argument replaces the default connection of the tasks.
+        """
+        if autocommit and conn is not None:
+            raise InvalidArgument("conn and autocommit cannot be combined")
+        clone, joined = copy.copy(self), {}
+        if autocommit or conn is not None:
+            clone._autocommit, joined = autocommit, {"conn": conn}
         clone._overrides = merged(self._overrides, checked(options), joined)
         return clone
 
@@ -170,14 +198,16 @@ class Task(Generic[P, R, T]):
         """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         with with_create_hint():
-            row = self._registry._clients.sync.enqueue(payload=payload, **self._options())
+            client = self._producer(self._registry._clients.sync)
+            row = client.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         with with_create_hint():
-            row = await self._registry._clients.async_.enqueue(payload=payload, **self._options())
+            client = self._producer(self._registry._clients.async_)
+            row = await client.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
@@ -187,18 +217,22 @@ class Task(Generic[P, R, T]):
         option of `BatchItem`.
         """
         with with_create_hint():
-            rows = self._registry._clients.sync.enqueue_many(**self._batch(calls))
+            rows = self._producer(self._registry._clients.sync).enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """The asyncio version of `enqueue_many`."""
         with with_create_hint():
-            rows = await self._registry._clients.async_.enqueue_many(**self._batch(calls))
+            client = self._producer(self._registry._clients.async_)
+            rows = await client.enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     def job(self, job_id: int) -> TaskJob[T]:
         """Return a handle for an existing job of this task. This makes no database call."""
         return TaskJob(self, job_id, "existing")
+
+    def _producer(self, client: C) -> C:
+        return joining(client, None) if self._autocommit else self._registry._clients.joined(client)
 
     def _options(self) -> dict[str, Any]:
         return merged(self._defaults, self._overrides)
@@ -208,12 +242,11 @@ class Task(Generic[P, R, T]):
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:
                 raise TypeError(f"each call must come from prepare() of task {self.name}")
+            if call.task._autocommit and not self._autocommit:
+                raise _whole_batch("autocommit")
             for key, value in call.task._overrides.items():
                 if key not in PER_JOB and key not in PER_ITEM and value != shared.get(key):
-                    raise InvalidArgument(
-                        f"{key} applies to the whole batch",
-                        hint=f"Write task.using({key}=...).enqueue_many(calls).",
-                    )
+                    raise _whole_batch(key)
             payloads.append(call.payload)
             jobs.append(merged(shared, call.task._overrides))
         for key, plural in PER_JOB.items():
@@ -221,3 +254,10 @@ class Task(Generic[P, R, T]):
             if any(job.get(key) is not None for job in jobs):
                 shared[plural] = [job.get(key) for job in jobs]
         return {**with_items(shared, jobs), "payloads": payloads}
+
+
+def _whole_batch(option: str) -> InvalidArgument:
+    return InvalidArgument(
+        f"{option} applies to the whole batch",
+        hint=f"Write task.using({option}=...).enqueue_many(calls).",
+    )

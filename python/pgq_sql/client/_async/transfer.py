@@ -30,7 +30,7 @@ class Transferring(BaseClient):
         The lines come from one snapshot. They are streamed, unless you pass `conn`.
         """
         arguments = {"queues": queues, "options": options}
-        if conn is not None:
+        if conn is not None or (conn := await self._database.default_transaction()) is not None:
             for (line,) in await self._rows(conn, "export_jobs", **arguments):
                 yield line
             return
@@ -60,7 +60,7 @@ class Transferring(BaseClient):
         """
         if isinstance(lines, str | bytes):
             raise TypeError(f"lines must be an iterable of str, not {type(lines).__name__}")
-        if conn is None:
+        if conn is None and (conn := await self._database.default_transaction()) is None:
             async with self._database.transaction() as own:
                 with translated():
                     await own.execute(LIFT_TIMEOUTS)

@@ -85,12 +85,14 @@ class OwnConnections:
         *,
         blocking: bool = True,
         eager: bool = False,
+        keep_idle: bool = True,
     ) -> None:
         self._connect = connect
         self._sessions = sessions
         self._limit = limit
         self._blocking = blocking
         self._eager = eager
+        self._keep_idle = keep_idle
         self._closed = False
         self.reset_in_child()
         _fork.resettable.add(self)
@@ -145,7 +147,7 @@ class OwnConnections:
     def _put_back(self, conn: Connection[Any] | None) -> None:
         if conn is None:
             return
-        if conn.pgconn.transaction_status == TransactionStatus.IDLE:
+        if self._keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
             self._idle.append(conn)
         else:
             conn.close()

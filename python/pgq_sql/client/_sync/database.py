@@ -14,7 +14,7 @@ from psycopg.rows import tuple_row
 
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
-from ..._db._caller_transaction import Joinable, joined
+from ..._db._caller_transaction import Current, Joinable, default_of, joined
 from ..._db._conninfo import Pool, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
@@ -30,6 +30,7 @@ from .isolation import queue_transaction, read_committed
 Row: TypeAlias = tuple[Any, ...]
 
 SERVER_ENCODING = b"select pg_catalog.getdatabaseencoding()"
+TRANSACTION_START = b"select pg_catalog.transaction_timestamp()"
 
 MAX_CONNECTIONS = 8
 """The connection limit of a client. Pass a pool to use more connections."""
@@ -60,6 +61,8 @@ class Database:
             self.connector = Connector(pool=conninfo)
             self.sessions = Sessions(conninfo)
             self.source = PoolConnections(conninfo, self.connector.open_configured, self.sessions)
+        self.current: Current | None = None
+        """Returns the connection of a call that has no `conn`."""
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
 
@@ -76,9 +79,23 @@ class Database:
         clone._set_codec(encode, decode)
         return clone
 
+    def joining(self, current: Current | None) -> Self:
+        """Return a copy that shares the connections, and has another default connection or none."""
+        clone = copy.copy(self)
+        clone.current = current
+        return clone
+
+    def without_idle_connections(self) -> Self:
+        """Return a copy that closes each of its own connections after use."""
+        clone = copy.copy(self)
+        clone.source = OwnConnections(
+            self.connector.open, self.sessions, MAX_CONNECTIONS, keep_idle=False
+        )
+        return clone
+
     def for_handlers(self, limit: int, label: str | None = None) -> Self:
         """Return a copy with up to `limit` connections for handlers. A caller's pool is shared."""
-        clone = copy.copy(self)
+        clone = self.joining(None)
         connector = replace(self.connector, label=label)
         clone.source = (
             self.source.for_handlers(connector.open_configured)
@@ -97,7 +114,7 @@ class Database:
 
     def through(self, connector: Connector, limit: int = MAX_CONNECTIONS) -> Self:
         """Return a copy that opens its connections through `connector`, for queue calls only."""
-        clone, eager = copy.copy(self), connector.needs_loop
+        clone, eager = self.joining(None), connector.needs_loop
         clone.connector = connector
         clone.source = OwnConnections(
             connector.open_for_worker,
@@ -154,6 +171,18 @@ class Database:
 
     # Connections
 
+    def default_connection(self) -> Joinable | None:
+        """Return the connection of a call that has no `conn`, or None for an own connection."""
+        return None if self.current is None else default_of(self.current)
+
+    def default_transaction(self) -> Joinable | None:
+        """Return the default connection, unless it commits each statement."""
+        if (conn := self.default_connection()) is None:
+            return None
+        # This test works with every driver.
+        first = self._joined_rows(conn, TRANSACTION_START, {})
+        return conn if first == self._joined_rows(conn, TRANSACTION_START, {}) else None
+
     @contextmanager
     def borrow(self) -> Iterator[Connection[Any]]:
         """Borrow a connection. Its work is committed by the time the context exits."""
@@ -178,10 +207,13 @@ class Database:
     # Statements
 
     def query(self, template: str, /, **values: object) -> list[Row]:
-        """Run a query in its own transaction. `{schema}` stands for the quoted schema name."""
+        """Run a query as a call without `conn`. `{schema}` stands for the quoted schema name."""
         self._require_open()
+        text = self.statements.fill(template)
         with translated():
-            return self._own_rows(self.statements.fill(template), values)
+            if (conn := self.default_connection()) is None:
+                return self._own_rows(text, values)
+            return self._joined_rows(conn, text, values)
 
     def execute(self, conn: Connection[Any], function: str, **arguments: object) -> Cursor[Row]:
         """Call a function on a borrowed connection, at READ COMMITTED."""
@@ -195,27 +227,30 @@ class Database:
     def call(
         self, conn: Joinable | None, function: str, arguments: Mapping[str, object]
     ) -> list[Row]:
-        """Call a function in the transaction of `conn`, or else in a transaction of its own."""
+        """Call a function in the transaction of `conn`, of the default connection, or its own."""
         # Validate the arguments before acquiring a connection.
         text, values = self.statements.call(function, arguments)
         self._require_open()
         try:
-            if conn is None:
+            if conn is None and (conn := self.default_connection()) is None:
                 return self._own_rows(text, values)
-            target = joined(conn)
-            if not isinstance(target, OwnConnection):
+            if not isinstance(conn, OwnConnection):
                 text += _router_guard.GUARD
                 values["marker"] = self.router_marker
-            if isinstance(target, Connection):
-                return (self._send(target, text, values)).fetchall()
-            if may_need_escaping(values):
-                ((encoding,),) = self.reader.rows(target(*as_records(SERVER_ENCODING, {})))
-                values = escaped(values, encoding)
-            return self.reader.rows(target(*as_records(text, values)))
+            return self._joined_rows(conn, text, values)
         except Exception as error:
             if (converted := from_database(error)) is None:
                 raise
             raise converted from error
+
+    def _joined_rows(self, conn: Joinable, text: bytes, values: Values) -> list[Row]:
+        target = joined(conn)
+        if isinstance(target, Connection):
+            return (self._send(target, text, values)).fetchall()
+        if may_need_escaping(values):
+            ((encoding,),) = self.reader.rows(target(*as_records(SERVER_ENCODING, {})))
+            values = escaped(values, encoding)
+        return self.reader.rows(target(*as_records(text, values)))
 
     def _own_rows(self, text: bytes, values: Values) -> list[Row]:
         """Run a statement in its own transaction. Repeat it once if a stale session refuses it."""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any
+from typing import Any, Self
 
 from ..._db._caller_transaction import Joinable
-from ...errors import JobMoved, NotAllowed, VersionMismatch
+from ...errors import InvalidState, JobMoved, NotAllowed, VersionMismatch
 from ...models import JobResult
 from .._variants import sleep
 from .._waiting import Pauses, current_hook, result_of
@@ -42,13 +42,34 @@ class ReadingResults(BaseClient):
         Holds no connection between polls. Requires schema release 0002.
         """
         pauses, hook = Pauses(job_id, timeout), current_hook()
-        while (found := self.get_result(job_id)) and found.state == "live" and found.kept:
+        # A test's hook runs the job in the default transaction.
+        reader = self if hook else self._result_reader(job_id)
+        while _is_pending(found := reader.get_result(job_id)):
             if not (hook and hook.polled(job_id, timeout is not None)):
                 sleep(pauses.next())
         if found is None:
             # Release 0002 lacks the function, and a role may have a grant on get_result alone.
             with suppress(VersionMismatch, NotAllowed):
-                if (shard := self.job_moved_to(job_id)) is not None:
+                if (shard := reader.job_moved_to(job_id)) is not None:
                     moved = f"job {job_id} has moved to shard {shard} and has a new id there"
                     raise JobMoved(moved, job_id=job_id, shard=shard)
         return result_of(job_id, found)
+
+    def _result_reader(self, job_id: int) -> Self:
+        """Return a client that will see the job end, which the default transaction may not."""
+        if self._database.default_transaction() is None:
+            return self
+        inside = self.get_result(job_id)
+        if inside and not _is_pending(inside):
+            return self
+        outside = self._with(self._database.joining(None))
+        if inside and outside.get_result(job_id) is None:
+            raise InvalidState(
+                f"job {job_id} cannot run, because its enqueue is not committed",
+                hint="Commit before you wait. In a test, run the job with drain() first.",
+            )
+        return outside
+
+
+def _is_pending(found: JobResult | None) -> bool:
+    return found is not None and found.state == "live" and found.kept

@@ -30,7 +30,7 @@ class Transferring(BaseClient):
         The lines come from one snapshot. They are streamed, unless you pass `conn`.
         """
         arguments = {"queues": queues, "options": options}
-        if conn is not None:
+        if conn is not None or (conn := self._database.default_transaction()) is not None:
             for (line,) in self._rows(conn, "export_jobs", **arguments):
                 yield line
             return
@@ -59,7 +59,7 @@ class Transferring(BaseClient):
         """
         if isinstance(lines, str | bytes):
             raise TypeError(f"lines must be an iterable of str, not {type(lines).__name__}")
-        if conn is None:
+        if conn is None and (conn := self._database.default_transaction()) is None:
             with self._database.transaction() as own:
                 with translated():
                     own.execute(LIFT_TIMEOUTS)

@@ -1,0 +1,80 @@
+"""Clients that follow Django's settings and run their calls on Django's connection."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from django.db import connections
+from django.utils.connection import ConnectionProxy
+
+from ..client import AsyncClient, Client
+from ..client._internal import database_of, with_database
+from . import _settings
+
+
+def plain_client() -> Client:
+    """Return a new client for the current settings that uses only its own connections."""
+    return Client(_settings.conninfo(), schema=_settings.current().schema)
+
+
+def connection() -> Any:
+    """Return a proxy for the queue's Django connection in the thread that uses the proxy."""
+    return ConnectionProxy(connections, _settings.alias())
+
+
+class _FromSettings:
+    """Replaces the state of a client with one that is derived from the settings at each use."""
+
+    def __init__(self, kind: type[Client | AsyncClient], name: str) -> None:
+        self._kind, self._name = kind, name
+        self._cached: tuple[object, Any] = None, None
+
+    def __reduce__(self) -> str:
+        # A worker's child process imports the client by name.
+        return self._name
+
+    def _resolved(self) -> Any:
+        """Return an ordinary client for the current settings."""
+        alias, schema = _settings.alias(), _settings.current().schema
+        # The test runner changes this dictionary in place, and sends no signal.
+        entry = connections[alias].settings_dict
+        key = alias, schema, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
+        known, resolved = self._cached
+        if key != known:
+            plain: Any = self._kind(_settings.conninfo(), schema=schema)
+            # An idle connection would keep the test runner from dropping the test database.
+            database = database_of(plain).without_idle_connections()
+            proxy = partial(ConnectionProxy, connections, alias)
+            resolved = with_database(plain, database.joining(proxy))
+            self._cached = key, resolved
+        return resolved
+
+    @property
+    def schema(self) -> str:
+        return _settings.current().schema
+
+    @property
+    def _database(self) -> Any:
+        return database_of(self._resolved())
+
+    def _with(self, database: Any) -> Any:
+        return with_database(self._resolved(), database)
+
+
+class DjangoClient(_FromSettings, Client):  # type: ignore[misc]
+    """The class of `client`."""
+
+    def close(self) -> None:
+        """Do nothing, because the client keeps no connection of its own."""
+
+
+class DjangoAsyncClient(_FromSettings, AsyncClient):  # type: ignore[misc]
+    """The class of `async_client`."""
+
+    async def close(self) -> None:
+        """Do nothing, because the client keeps no connection of its own."""
+
+
+client: Client = DjangoClient(Client, "client")
+async_client: AsyncClient = DjangoAsyncClient(AsyncClient, "async_client")
