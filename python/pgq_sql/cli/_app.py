@@ -4,11 +4,11 @@ import io
 import os
 import sys
 from collections import ChainMap
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from importlib import import_module
 from keyword import iskeyword
-from typing import Annotated, Any, cast, get_args
+from typing import Annotated, Any, NoReturn, cast, get_args
 
 import psycopg
 import typer
@@ -16,6 +16,7 @@ from typer.core import TyperGroup
 
 from .._schema import _install
 from ..errors import PgqError
+from ._host import Host, current_host
 from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
 from ._output.values import single_line
 
@@ -83,10 +84,26 @@ def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
         parameter.process_value = lambda _context, value: value
 
 
+def _adapt(command: Any, host: Host) -> Any:
+    """Change the parameters of a command for which a host has values."""
+    for parameter in command.params:
+        if parameter.name in ("dsn", "schema"):
+            parameter.hidden = True
+        elif parameter.name == "handlers":
+            parameter.required, parameter.default = False, host.handlers
+            parameter.show_default = False
+            parameter.help += " Default: the project's tasks."
+    for subcommand in getattr(command, "commands", {}).values():
+        _adapt(subcommand, host)
+    return command
+
+
 class _LazyCommands(Mapping[str, Any]):
     """Imports a command when it is looked up, so that a run loads only the code that it needs."""
 
     def __getitem__(self, name: str) -> Any:
+        if host := current_host.get():
+            return _adapt(_load.__wrapped__(name, *COMMANDS[name]), host)
         return _load(name, *COMMANDS[name])
 
     def __iter__(self) -> Iterator[str]:
@@ -136,10 +153,15 @@ def root(
 
 def main() -> None:
     """Run the command. Expected errors are printed as one line, without a traceback."""
+    run_program(None, None)
+
+
+def run_program(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
+    """Like `run`, for a process that does nothing else."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
     try:
-        _run()
+        run(arguments, host)
     finally:
         try:
             sys.stdout.flush()
@@ -153,10 +175,12 @@ _UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
 """The base class of all usage errors, which typer does not export."""
 
 
-def _run() -> None:
+def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
+    """Run a command, by default that in `sys.argv`, and raise SystemExit with its status."""
+    token = current_host.set(host)
     try:
         # In standalone mode, typer would print errors in multi-line boxes.
-        sys.exit(app(standalone_mode=False))
+        sys.exit(app(arguments, host.name if host else None, standalone_mode=False))
     except _UsageError as error:
         message = single_line(error.format_message()).removeprefix("Invalid value: ").rstrip(". ")
         message = message[:1].lower() + message[1:] + ("" if message.endswith("?") else ".")
@@ -170,3 +194,5 @@ def _run() -> None:
         if is_unreachable(error):
             fail(format_error(error), UNREACHABLE)
         fail(format_error(error), USAGE if isinstance(error, _install.UnknownRelease) else FAILED)
+    finally:
+        current_host.reset(token)

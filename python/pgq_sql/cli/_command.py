@@ -13,6 +13,7 @@ import typer
 from .._schema._install import SCHEMA
 from ..client import Client
 from ._connection import open_client
+from ._host import current_host
 from ._input.options import OptionGroup
 from ._output.messages import FAILED
 from ._output.tables import Table
@@ -117,7 +118,17 @@ def command(
                     if (value := values.pop(option.name)) is not option.default
                 }
             with ExitStack() as cleanup:
-                result = function(Invocation(context, capability, cleanup, **common), **values)
+                invocation = Invocation(context, capability, cleanup, **common)
+                if host := current_host.get():
+                    invocation.reject(
+                        f"with {host.name}, which reads the settings", "dsn", "schema"
+                    )
+                    # A command without --schema does not work on an existing installation.
+                    uses_settings = overrides.get("schema", True)
+                    invocation.dsn, invocation.schema = (
+                        host.database() if uses_settings else ("", SCHEMA)
+                    )
+                result = function(invocation, **values)
             if result is not None:
                 result.print(common["as_json"])
                 if result.failed:

@@ -14,6 +14,7 @@ from ..client import Client
 from ..client._internal import database_of
 from ..client._views import missing_shards
 from ..errors import NotAllowed
+from ._host import current_host
 from ._input.parsers import dumps
 from ._output.messages import warn
 from ._output.values import loads
@@ -24,6 +25,8 @@ OWNER = "owner"
 
 def _dsn_hint(dsn: str) -> str:
     """Return a hint that names the source of the connection string."""
+    if host := current_host.get():
+        return host.connection_hint
     if not dsn:
         return _install.WHERE
     return "Check PGQ_DSN." if dsn == os.environ.get("PGQ_DSN") else "Check --dsn."

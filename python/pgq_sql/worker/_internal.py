@@ -22,11 +22,13 @@ from ._handlers import _django
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
 from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
+from ._handlers._django_setup import SETTINGS_VARIABLE, django_is_ready, import_application
 from ._handlers._held_job import HeldJob
 from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome
+from ._handlers._traceback import is_library
 from ._options import Options, TaskDeclarations
 from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread

@@ -13,9 +13,10 @@ from ...client._internal import database_of
 from ...errors import VersionMismatch
 from .._command import Invocation, Result, command
 from .._connection import OWNER, connection_hint
+from .._host import current_host
 from .._input.options import Capabilities, Role
 from .._operations.changes import capabilities_changed
-from .._output.messages import FAILED, fail
+from .._output.messages import FAILED, USAGE, fail
 from .._output.values import escape, use_utf8
 
 Start = Annotated[str, typer.Option("--from", help="The installed release.")]
@@ -51,6 +52,9 @@ def migrate(
     unlogged: Unlogged = False,
 ) -> Result | None:
     """Install, upgrade or repair the schema, in one transaction."""
+    host = current_host.get()
+    if host and not check and (downgrade or to != _install.HEAD):
+        fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
     if downgrade and to == _install.HEAD:
         raise typer.BadParameter("--downgrade needs --to: a release, or base to remove the schema")
     options = ([] if shard is None else [f"shard {shard}"]) + (["unlogged"] if unlogged else [])
@@ -63,6 +67,8 @@ def migrate(
         change = _install.migrate(
             ctx.dsn, to=to, schema=ctx.schema, downgrade=downgrade, shard=shard, unlogged=unlogged
         )
+    if host:
+        host.after_migrate()
     if change.start == change.end:
         repairs = ["repaired its privileges and records"] if change.repaired else []
         text = f"is at {change.end}: {', '.join(options + repairs) or 'nothing to do'}"
@@ -88,12 +94,12 @@ def _check(ctx: Invocation, target: str) -> None:
             report(_install.installed(conn, ctx.schema))
             raise
     report(state.release)
+    host = current_host.get()
+    hint = f"Run: {host.name if host else 'pgq'} migrate"
     if state.release != target and state.release in path():
-        fail(f"the schema is not at {target}. Run: pgq migrate", FAILED)
+        fail(f"the schema is not at {target}. {hint}", FAILED)
     if state.damaged:
-        fail(
-            "the schema's privileges or installation records need repair. Run: pgq migrate", FAILED
-        )
+        fail(f"the schema's privileges or installation records need repair. {hint}", FAILED)
 
 
 @command(dsn=None)

@@ -29,7 +29,7 @@ def export(
         try:
             for number, line in enumerate(client.export_jobs(queues or None), 1):
                 # PostgreSQL escapes only the C0 controls.
-                sys.stdout.buffer.write(f"{escape(line)}\n".encode())
+                _write_utf8(f"{escape(line)}\n")
                 show(number)
             sys.stdout.flush()
         except BrokenPipeError:
@@ -39,6 +39,13 @@ def export(
     for kind, count in json.loads(line)["omitted"].items():
         if count:
             print(f"pgq: {kind} are not exported ({count} omitted)", file=sys.stderr)
+
+
+def _write_utf8(text: str) -> None:
+    if hasattr(sys.stdout, "buffer"):
+        sys.stdout.buffer.write(text.encode())
+    else:  # a host has redirected the output to a StringIO
+        sys.stdout.write(text)
 
 
 @command("admin")

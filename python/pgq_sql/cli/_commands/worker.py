@@ -14,6 +14,7 @@ from ...worker import AsyncWorker, Schedule, Worker
 from ...worker._internal import TaskRegistry, configure, default_worker, options_of
 from .._command import Invocation, Result, command
 from .._connection import check_dsn
+from .._host import current_host
 from .._input.handlers import (
     CLIENT,
     HANDLERS,
@@ -31,8 +32,9 @@ from .._input.options import (
     interval_option,
     size_option,
 )
+from .._operations.logs import configure_logging
 from .._operations.reloading import follow_supervisor, supervise
-from .._operations.running import configure_logging, exiting_on_failure, health_checks, run_worker
+from .._operations.running import exiting_on_failure, health_checks, run_worker
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -153,12 +155,14 @@ def worker(
         if not follow_supervisor():
             raise typer.Exit(supervise(filter(None, [*references, schedules])))
     with exiting_on_failure():
+        if host := current_host.get():
+            host.before_worker()
         loaded, periodic = _load_worker(ctx, handlers, queue, client)
         if processes or options_of(loaded).processes:
             ctx.reject("with processes, which run one handler each", "concurrency")
         else:
             ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
-        configure_logging(log_level)
+        configure_logging(log_level, is_given=ctx.is_given("log_level"))
         # The other flags have the names of the worker's options.
         names = {one.name for one in fields(options_of(loaded))}
         given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}

@@ -1,6 +1,5 @@
 """Imports the application's objects that `pgq worker` is given."""
 
-import importlib
 import os
 import sys
 import traceback
@@ -12,7 +11,7 @@ import typer
 
 from ...client import AsyncClient, Client
 from ...worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
-from ...worker._internal import TaskRegistry, is_coroutine_function
+from ...worker._internal import TaskRegistry, import_application, is_coroutine_function
 from .._output.messages import FAILED, fail
 from .._output.values import single_line
 
@@ -66,7 +65,7 @@ def _import_object(reference: str, metavar: str) -> Any:
     failed = f"importing {module_name} failed"
     loaded: Any = None
     try:
-        loaded = importlib.import_module(module_name)
+        loaded = import_application(module_name)
     except ModuleNotFoundError as error:
         # If one of the module's own imports is missing, this is not a usage error.
         if error.name is None or not f"{module_name}.".startswith(f"{error.name}."):

@@ -12,7 +12,8 @@ from importlib.machinery import PathFinder
 from importlib.util import cache_from_source, find_spec
 from pathlib import Path
 
-from ...worker._internal import handle_signals
+from ...worker._internal import SETTINGS_VARIABLE, handle_signals
+from .._host import current_host
 from .._output.messages import FAILED, fail, print_note
 from .._output.values import single_line
 
@@ -39,11 +40,16 @@ def supervise(references: Iterable[str]) -> int:
     """Run this command line until a stop signal, and return the exit status."""
     if os.name != "posix":
         fail("--reload requires a POSIX system, such as Linux or macOS", FAILED)
-    supervisor = _Supervisor()
+    if host := current_host.get():
+        arguments, modules = sys.orig_argv[1:], host.modules
+    else:
+        arguments = ["-m", "pgq_sql", *sys.argv[1:]]
+        modules = os.environ.get(SETTINGS_VARIABLE, "").split()
+    supervisor = _Supervisor([sys.executable, *arguments])
     with handle_signals(supervisor.stop):
         try:
             # The first worker starts when the watch is active, so that no change is missed.
-            for paths in _changes(_folders(references)):
+            for paths in _changes(_folders([*references, *modules])):
                 if not supervisor.step(paths):
                     break
         except OSError as error:
@@ -54,7 +60,8 @@ def supervise(references: Iterable[str]) -> int:
 
 
 class _Supervisor:
-    def __init__(self) -> None:
+    def __init__(self, command: list[str]) -> None:
+        self._command = command
         self._worker: subprocess.Popen[bytes] | None = None
         self._start_due = True
         self._signalled = self._stopping = False
@@ -86,7 +93,7 @@ class _Supervisor:
         if self._start_due and not self._worker:
             self._start_due = self._signalled = False
             self._worker = subprocess.Popen(  # noqa: S603
-                [sys.executable, "-m", "pgq_sql", *sys.argv[1:]],
+                self._command,
                 env=os.environ | {SUPERVISOR: str(os.getpid())},
                 # Ctrl-C would otherwise reach the worker twice, which it treats as "stop now".
                 start_new_session=True,

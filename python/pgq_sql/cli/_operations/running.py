@@ -1,7 +1,6 @@
 """Runs a worker as the process's only work, from its logging set-up to its exit."""
 
 import asyncio
-import logging
 import sys
 import time
 from collections.abc import Iterator
@@ -23,13 +22,6 @@ from .._connection import grant_hint
 from .._input.handlers import reporting_exits
 from .._output.messages import FAILED, fail
 from .._output.values import to_json
-
-
-def configure_logging(log_level: str) -> None:
-    """Log to stderr, unless the application has already configured logging."""
-    logging.basicConfig(
-        level=log_level.upper(), format="%(asctime)s %(levelname)s %(name)s: %(message)s"
-    )
 
 
 @contextmanager

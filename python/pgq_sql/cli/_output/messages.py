@@ -10,8 +10,9 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
-from ...errors import QueueNotFound
+from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
+from .._host import current_host
 from .values import format_count, single_line
 
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
@@ -21,7 +22,9 @@ NO_QUEUES = "no queues yet; create one with: pgq create NAME"
 def fail(message: str, code: int) -> NoReturn:
     """Print a one-line error and exit with the given code."""
     print(f"pgq: {single_line(message)}", file=sys.stderr)
-    sys.exit(code)
+    error = SystemExit(code)
+    error.add_note(single_line(message))  # for a host that catches it
+    raise error
 
 
 def warn(message: str) -> None:
@@ -34,6 +37,9 @@ def format_error(error: BaseException) -> str:
     diag = getattr(error, "diag", None)
     detail = getattr(error, "detail", None) or getattr(diag, "message_detail", None)
     line = _install.with_hint(error)
+    host = current_host.get()
+    if host and isinstance(error, VersionMismatch) and "pgq migrate" in (error.hint or ""):
+        line = line.removesuffix(error.hint or "") + host.migrate_hint
     if not detail:
         return line
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
@@ -41,6 +47,7 @@ def format_error(error: BaseException) -> str:
     if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
         option = " (or pass --create-queues)" if "--create-queues" in rest else ""
         rest = f"Create it with: pgq create {shlex.quote(name[1])}{option}"
+        rest = host.queue_hint if host else rest
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 

@@ -17,6 +17,7 @@ from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
 from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
+from .._handlers._django_setup import import_application
 from ._pickling import Loader, copy_with_closures, plain_copy
 
 HINT = (
@@ -178,7 +179,7 @@ def _load(
 ) -> Application:
     # These modules may set up logging and the like, even if they do not define the handlers.
     for path in references:
-        import_module(path.partition(":")[0])
+        import_application(path.partition(":")[0])
     return Application(client(), {queue: load() for queue, load in consumers.items()})
 
 

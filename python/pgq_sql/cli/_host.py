@@ -1,0 +1,29 @@
+"""Describes a program that runs the commands with its own settings, as Django's manage.py does."""
+
+from collections.abc import Callable, Sequence
+from contextvars import ContextVar
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Host:
+    """What the commands take from such a program."""
+
+    name: str
+    """The words that replace `pgq` on the command line."""
+    database: Callable[[], tuple[str, str]]
+    """Returns the values that replace `--dsn` and `--schema`."""
+    handlers: str
+    """The default argument of `worker`."""
+    modules: Sequence[str]
+    """The application's modules, which `worker --reload` watches."""
+    before_worker: Callable[[], None]
+    after_migrate: Callable[[], None]
+    connection_hint: str
+    migrate_hint: str
+    release_hint: str
+    """Says how to migrate to a release other than the latest."""
+    queue_hint: str
+
+
+current_host: ContextVar[Host | None] = ContextVar("pgq_sql.cli", default=None)

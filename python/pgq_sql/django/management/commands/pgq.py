@@ -1,0 +1,112 @@
+"""`manage.py pgq`: runs a `pgq` command on the database that the settings name."""
+
+from __future__ import annotations
+
+import os
+from argparse import REMAINDER, ArgumentParser
+from contextlib import redirect_stderr, redirect_stdout
+from functools import partial
+from typing import Any
+
+from django.apps import apps
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management import BaseCommand, CommandError, call_command
+from django.core.management.base import OutputWrapper
+from django.db import connections
+
+from ....cli._app import run, run_program
+from ....cli._host import Host
+from ....worker._internal import is_library
+from ... import _settings
+
+
+class Command(BaseCommand):
+    """Passes all arguments but Django's own to the command line of pgq_sql."""
+
+    help = "Runs a pgq command, such as worker or stats, on the project's database."
+    requires_system_checks = ()  # only a worker runs them
+    _program = "manage.py"
+
+    def add_arguments(self, parser: ArgumentParser) -> None:
+        """Declare the arguments for `call_command`."""
+        parser.add_argument("--skip-checks", action="store_true")
+        parser.add_argument("args", nargs=REMAINDER)
+
+    def print_help(self, prog_name: str, subcommand: str) -> None:
+        """Print the help of `pgq`."""
+        self.run_from_argv([prog_name, subcommand, "--help"])
+
+    def run_from_argv(self, argv: list[str]) -> None:
+        """Move Django's options, which may be anywhere, in front of the arguments of `pgq`."""
+        self._program = os.path.basename(argv[0]).replace("__main__.py", "python -m django")
+        own, rest = [], []
+        arguments = iter(argv[2:])
+        for argument in arguments:
+            name, equals, _ = argument.partition("=")
+            if argument == "--":
+                rest += [argument, *arguments]
+            elif name in ("--settings", "--pythonpath", "--verbosity", "-v"):
+                own += [argument] if equals else [argument, next(arguments, "")]
+            elif argument in ("--skip-checks", "--traceback", "--no-color", "--force-color"):
+                own.append(argument)
+            else:
+                rest.append(argument)
+        self._arguments = rest
+        super().run_from_argv([*argv[:2], *own])
+
+    def handle(self, *args: str, **options: Any) -> None:
+        """Run the command. Under `call_command`, a failure raises CommandError."""
+        host = self._host(options["skip_checks"])
+        if self._called_from_command_line:
+            run_program(self._arguments, host)
+        try:
+            with redirect_stdout(_stream(self.stdout)), redirect_stderr(_stream(self.stderr)):
+                run(args, host)
+        except SystemExit as error:
+            if not isinstance(status := error.code or 0, int):
+                raise
+            if status:
+                notes = getattr(error, "__notes__", [f"pgq exited with status {status}"])
+                raise CommandError(*notes, returncode=status) from None
+
+    def _host(self, skip_checks: bool) -> Host:
+        migrate = f"{self._program} migrate"
+        modules = [one.name for one in apps.get_app_configs() if not is_library(one.path)]
+        return Host(
+            name=f"{self._program} pgq",
+            database=_database,
+            handlers="pgq_sql.django._discovered:tasks",
+            modules=[*modules, *filter(None, [settings.SETTINGS_MODULE])],
+            before_worker=partial(self._before_worker, skip_checks),
+            after_migrate=_record_migrations,
+            connection_hint="Check the setting DATABASES.",
+            migrate_hint=f"Run: {migrate}",
+            release_hint=f"Run: {migrate} pgq_sql RELEASE (zero removes the schema)",
+            queue_hint=f'If a task or PGQ["QUEUES"] declares it, run: {migrate}',
+        )
+
+    def _before_worker(self, skip_checks: bool) -> None:
+        if not skip_checks:
+            self.check()
+        # The worker does not use them, and they would stay open for as long as it runs.
+        for connection in connections.all(initialized_only=True):
+            if not connection.in_atomic_block:
+                connection.close()
+
+
+def _database() -> tuple[str, str]:
+    try:
+        return _settings.conninfo(), _settings.current().schema
+    except ImproperlyConfigured as error:
+        raise CommandError(error) from error
+
+
+def _record_migrations() -> None:
+    """Apply the app's migrations, which accept the installed schema, and create the queues."""
+    call_command("migrate", "pgq_sql", database=_settings.current().database, verbosity=0)
+
+
+def _stream(output: Any) -> Any:
+    """Return the stream behind Django's wrappers, which would end every write with a newline."""
+    return _stream(output._out) if isinstance(output, OutputWrapper) else output
