@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from starlette.routing import BaseRoute, Mount, Route
+from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from . import _changes, _jobs, _monitor
@@ -10,7 +10,7 @@ from . import _changes, _jobs, _monitor
 _post = partial(Route, methods=["POST"])
 _confirmed = partial(Route, methods=["GET", "POST"])
 
-ROUTES: list[BaseRoute] = [
+ROUTES: list[Route | Mount] = [
     Route("/", _monitor.overview),
     Route("/queues", _monitor.queues),
     Route("/queue", _monitor.queue),
@@ -28,3 +28,6 @@ ROUTES: list[BaseRoute] = [
     _confirmed("/letters/redrive", _changes.letters),
     Mount("/static", StaticFiles(packages=[("pgq_sql.web", "static")])),
 ]
+
+SECTIONS = sorted({route.path.split("/")[1] for route in ROUTES} - {""})
+"""The first segments of the paths."""

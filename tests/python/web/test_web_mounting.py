@@ -11,30 +11,11 @@ from starlette.applications import Starlette
 from starlette.testclient import TestClient
 
 from pgq_sql.web import create_app
-from support.install_methods import run
 from support.servers import ROOT
 from support.web import browse_and_pause, checked_page, running
 
-FASTAPI, DJANGO = re.findall(
-    r"```python\n(.*?)```", (ROOT / "docs/howto/web.md").read_text(), re.DOTALL
-)
+(FASTAPI,) = re.findall(r"```python\n(.*?)```", (ROOT / "docs/howto/web.md").read_text(), re.DOTALL)
 UVICORN = (sys.executable, "-m", "uvicorn", "--port=0")
-
-SETTINGS = """\
-SECRET_KEY, ALLOWED_HOSTS, ROOT_URLCONF, urlpatterns = "test", ["127.0.0.1"], "settings", []
-INSTALLED_APPS = [f"django.contrib.{name}" for name in ("auth", "contenttypes", "sessions")]
-DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}}
-"""
-LOG_IN = """\
-import django.core.management, django.test
-django.setup()
-django.core.management.call_command("migrate", verbosity=0)
-from django.contrib.auth.models import User
-for staff in (False, True):
-    client = django.test.Client()
-    client.force_login(User.objects.create(username=str(staff), is_staff=staff))
-    print(client.session.session_key)
-"""
 
 
 def test_prefix_password_and_token_in_a_browser(serve, browser, client, database):
@@ -89,20 +70,3 @@ def test_fastapi_example_in_two_processes(client, database, tmp_path):
         token = re.search(r'name="csrf_token" value="(\w+)"', text)[1]
         http.post(f"{second}/ops/queues/queue/pause?name=q", data={"csrf_token": token})
     assert client.resume_queue("q")
-
-
-@pytest.mark.slow
-def test_django_example(page, client, database, tmp_path):
-    (tmp_path / "asgi.py").write_text(DJANGO)
-    (tmp_path / "settings.py").write_text(SETTINGS)
-    env = {"DJANGO_SETTINGS_MODULE": "settings", "PGQ_DSN": database}
-    customer, staff = run(sys.executable, "-c", LOG_IN, cwd=tmp_path, env=env).out.split()
-    with running(*UVICORN, "asgi:application", cwd=tmp_path, **env) as site:
-        url = f"{site}/ops/queues"
-        page.goto(url)
-        assert (page.url, page.title()) == (f"{site}/accounts/login/", "Not Found")
-        page.context.add_cookies([{"name": "sessionid", "value": customer, "url": site}])
-        assert page.goto(url).status == 403
-        page.context.add_cookies([{"name": "sessionid", "value": staff, "url": site}])
-        with page.context.new_page() as other:
-            browse_and_pause(other, url, client)

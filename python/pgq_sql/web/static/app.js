@@ -39,6 +39,7 @@ async function refresh() {
   const response = await fetch(location.href, { signal: AbortSignal.timeout(TIMEOUT_MS) });
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   const main = page.querySelector("#banner ~ main");
+  if (!main && response.redirected) return "You are logged out. Reload the page to log in.";
   if (!main || !(response.ok || response.status === 404)) {
     const problem = page.querySelector("#banner:not(:empty), #problem");
     return problem?.textContent ?? `The dashboard returned status ${response.status}.`;
