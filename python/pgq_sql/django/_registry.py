@@ -3,17 +3,40 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Any, Protocol
 
 from ..tasks import Tasks
 from ..worker import Worker
 from ._connections import async_client, client
 
 
+class Backends(Protocol):
+    """What the backends for `django.tasks` add to the registry."""
+
+    def queues(self) -> set[str]:
+        """Return the queues that they accept."""
+
+    def register(self) -> None:
+        """Register the tasks that did not register themselves."""
+
+
 class DjangoTasks(Tasks):
     """Tasks that run in a `Worker` by default, because the ORM is synchronous."""
+
+    _backends: Backends | None = None
+
+    @property
+    def queues(self) -> list[str]:
+        """The queues of the tasks, of their schedules and of the backends in `TASKS`."""
+        return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
+
+    def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        if self._backends:
+            self._backends.register()
+        return super()._handlers(is_async, queues)
 
     def _default_worker(self, queues: Iterable[str] | None) -> Worker:
         return self.worker(queues)
 
 
-tasks: Tasks = DjangoTasks(client, async_client, application="django")
+tasks = DjangoTasks(client, async_client, application="django")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from .._task_names import task_name
 from ..client import Client
@@ -21,6 +21,15 @@ FINAL_STATES = frozenset({"dead", "done", "cancelled"})
 PAGE_SIZE = 1000
 MAX_LISTED = 20
 MAX_WIDTH = 200
+
+
+@runtime_checkable
+class DjangoTask(Protocol):
+    """A task of `django.tasks`."""
+
+    @property
+    def module_path(self) -> str:
+        """The name by which a job refers to the task."""
 
 
 def every_job(
@@ -43,7 +52,7 @@ def enqueued(
     client: Client,
     queue: str | None = None,
     *,
-    task: Task[..., Any, Any] | Call | str | None = None,
+    task: Task[..., Any, Any] | DjangoTask | Call | str | None = None,
     payload: object = None,
     payload_has: object = None,
     state: State | None = None,
@@ -73,7 +82,7 @@ def assert_enqueued(
     client: Client,
     queue: str | None = None,
     *,
-    task: Task[..., Any, Any] | Call | str | None = None,
+    task: Task[..., Any, Any] | DjangoTask | Call | str | None = None,
     payload: object = None,
     payload_has: object = None,
     state: State | None = None,
@@ -99,7 +108,7 @@ def assert_not_enqueued(
     client: Client,
     queue: str | None = None,
     *,
-    task: Task[..., Any, Any] | Call | str | None = None,
+    task: Task[..., Any, Any] | DjangoTask | Call | str | None = None,
     payload: object = None,
     payload_has: object = None,
     state: State | None = None,
@@ -112,11 +121,13 @@ def assert_not_enqueued(
 
 
 def _task_filter(
-    task: Task[..., Any, Any] | Call | str | None, payload: object
+    task: Task[..., Any, Any] | DjangoTask | Call | str | None, payload: object
 ) -> tuple[str | None, object]:
     """Return the task name and the payload to match."""
     if task is None or isinstance(task, str):
         return task, payload
+    if isinstance(task, DjangoTask):
+        return task.module_path, payload
     if callable(task):
         return task.name, payload
     return task.task.name, task.payload if payload is None else payload

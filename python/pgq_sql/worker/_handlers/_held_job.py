@@ -80,6 +80,8 @@ class TransactionState:
     """The argument of `keep_for`, which applies to any ack of this attempt."""
     progress: str | None = None
     """The JSON text of the last call of `set_progress`."""
+    retries: bool = True
+    """False if the exception that the handler is about to raise must dead-letter the job."""
 
     def record(self, ack: Ack) -> None:
         """Set `ack`, unless an earlier transaction has committed."""

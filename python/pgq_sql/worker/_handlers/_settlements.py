@@ -182,7 +182,8 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return Settlement(job, "release", delay=checked_delay(error.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
-    verb: Verb = "dead_letter" if isinstance(error, options.dead_letter_on) else "retry"
+    retried = job._transaction.retries and not isinstance(error, options.dead_letter_on)
+    verb: Verb = "retry" if retried else "dead_letter"
     return _failed(job, verb, error, describe(error, package))
 
 

@@ -1,0 +1,80 @@
+"""Runs one attempt of a Django task, and sends its signals."""
+
+from __future__ import annotations
+
+import os
+import socket
+from contextlib import suppress
+from traceback import format_exception
+from typing import Any
+
+from django.utils import timezone
+
+from ...client import Client
+from ...errors import NotAllowed
+from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
+from ._api import base, signals
+from ._jobs import as_json
+from ._options import ConfiguredBackend
+from ._results import Status, read, result_of, snapshot_of, update
+
+
+def run(
+    task: base.Task[..., Any], backend: ConfiguredBackend, job: RunningJob, client: Client
+) -> object:
+    """Call the task and return its result as a JSON value."""
+    result = _running_result(task, backend.alias, job, client)
+    # A receiver's exception is logged, and does not change the outcome of the job.
+    signals.task_started.send_robust(type(backend), task_result=result)
+    context = [base.TaskContext(task_result=result)] if task.takes_context else []
+    retries = backend.retry
+    try:
+        returned = task.call(*context, *result.args, **result.kwargs)
+        retries = False  # a retry for an invalid return value would repeat work that has been done
+        value = as_json(returned)
+    except BaseException as error:
+        # Unlike `dead_letter_on`, this does not apply to the crash of a child process.
+        job._transaction.retries = retries
+        if _is_final(error, retries, job):
+            kind = type(error)
+            result.errors.append(
+                base.TaskError(
+                    exception_class_path=f"{kind.__module__}.{kind.__qualname__}",
+                    traceback="".join(format_exception(error)),
+                )
+            )
+            # Django's own receiver logs the exception that is being handled.
+            _finish(result, backend, job, status=Status.FAILED)
+        raise
+    _finish(result, backend, job, status=Status.SUCCESSFUL, _return_value=value)
+    return value
+
+
+def _running_result(
+    task: base.Task[..., Any], alias: str, job: RunningJob, client: Client
+) -> base.TaskResult[..., Any]:
+    # A claim returns neither the worker's label nor the error history. Most jobs need no query.
+    known: dict[str, Any] = {"worker": f"{socket.gethostname()}:{os.getpid()}"}
+    if task.takes_context or job.last_error is not None:
+        with suppress(NotAllowed):
+            if stored := read(client, job.job_id):
+                known = {"worker": stored.worker, "errors": stored.errors}
+    running = snapshot_of(job, state="running", started_at=job.observed_at, **known)
+    return result_of(task, alias, running)
+
+
+def _is_final(error: BaseException, retries: bool, job: RunningJob) -> bool:
+    """Return whether the worker will dead-letter the job for this exception."""
+    if isinstance(error, Snooze | AbandonLease):
+        return False
+    retried = isinstance(error, Retry) or (retries and not isinstance(error, DeadLetter))
+    return not retried or job.attempt >= job.max_attempts
+
+
+def _finish(
+    result: base.TaskResult[..., Any], backend: ConfiguredBackend, job: RunningJob, **values: object
+) -> None:
+    # Another attempt decides the outcome of a job whose lease is lost.
+    if not job.lost:
+        update(result, finished_at=timezone.now(), **values)
+        signals.task_finished.send_robust(type(backend), task_result=result)

@@ -1,0 +1,97 @@
+"""A backend for `django.tasks` and, before Django 6, for the django-tasks backport.
+
+    TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
+
+Each task becomes an entry of `pgq_sql.django.tasks`, so the same workers run both kinds of task.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, ParamSpec
+
+from django.utils import timezone
+
+from .._task_names import task_name
+from ..errors import InvalidArgument
+from ..tasks import Call
+from ._backend import _results
+from ._backend._api import TaskResultDoesNotExist, base, signals
+from ._backend._jobs import as_json, job_options
+from ._backend._options import ConfiguredBackend
+from ._backend._registration import find, register
+from ._registry import tasks
+
+__all__ = ["PgqBackend", "prepare"]
+
+P = ParamSpec("P")
+
+_MAX_ID = 2**63 - 1
+
+
+class PgqBackend(ConfiguredBackend):
+    """Stores tasks as jobs, in the current transaction. A result's id is the id of its job.
+
+    `OPTIONS` accepts two keys. With `RETRY` set to True, a task that raises an exception is retried
+    as its queue specifies. `KEEP_RESULTS` is the time for which successful results are kept: 7 days
+    by default, or the queue's `keep_done` if it is None.
+    """
+
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = True
+
+    def validate_task(self, task: base.Task[..., Any]) -> None:
+        """Check a task and register it. Django calls this method when a task is defined."""
+        super().validate_task(task)
+        register(task, self)
+
+    def enqueue(
+        self, task: base.Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> base.TaskResult[..., Any]:
+        """Add a job that calls the task."""
+        self.validate_task(task)
+        args, kwargs = as_json(args), as_json(kwargs)
+        job = register(task, self).using(**job_options(task, self)).enqueue(*args, **kwargs)
+        result: base.TaskResult[..., Any] = base.TaskResult(
+            task=task,
+            id=str(job.job_id),
+            status=base.TaskResultStatus.READY,
+            enqueued_at=timezone.now(),
+            started_at=None,
+            last_attempted_at=None,
+            finished_at=None,
+            args=list(args),
+            kwargs=dict(kwargs),
+            backend=self.alias,
+            errors=[],
+            worker_ids=[],
+        )
+        signals.task_enqueued.send(type(self), task_result=result)
+        return result
+
+    def get_result(self, result_id: str) -> base.TaskResult[..., Any]:
+        """Return the current state of a job, whose task this process must have imported."""
+        valid = re.fullmatch(r"[0-9]{1,19}", str(result_id)) and int(result_id) <= _MAX_ID
+        if not (valid and (job := _results.read(tasks._clients.sync, int(result_id)))):
+            raise TaskResultDoesNotExist(result_id)
+        if (entry := find(name := task_name(job.headers))) is None:
+            raise TaskResultDoesNotExist(
+                f"job {result_id} is for {name!r}, which is not an imported Django task"
+            )
+        try:
+            return _results.result_of(entry.definition, entry.backend_of(job.headers).alias, job)
+        except InvalidArgument as error:
+            raise TaskResultDoesNotExist(f"job {result_id}: {error}") from None
+
+
+def prepare(task: base.Task[P, Any], /, *args: P.args, **kwargs: P.kwargs) -> Call:
+    """Return a call of a Django task, for `Tasks.schedule` or the test helpers."""
+    if not isinstance(task, base.Task):
+        raise TypeError(f"task must be a Django task, not {type(task).__name__}")
+    backend = task.get_backend()
+    # A module that declares a schedule must still load if the settings select another backend.
+    ours = backend if isinstance(backend, PgqBackend) else PgqBackend(task.backend, {"QUEUES": []})
+    return register(task, ours).using(**job_options(task, ours)).prepare(*args, **kwargs)

@@ -1,0 +1,228 @@
+"""Tests that `test_django_backend.py` runs inside its project."""
+
+import sys
+from datetime import UTC, datetime, timedelta
+from importlib import import_module, reload
+from pathlib import Path
+
+import django
+import pytest
+from asgiref.sync import async_to_sync
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connection, transaction
+from django.test import override_settings
+
+from pgq_sql import InvalidJson, JobFailed
+from pgq_sql.django import client, tasks
+from pgq_sql.django._backend._api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
+from pgq_sql.django.backend import PgqBackend, prepare
+from pgq_sql.testing import assert_enqueued, drain
+
+django.setup()
+shop = import_module("shop.tasks")
+
+LATER = datetime(2200, 1, 1, tzinfo=UTC)
+
+
+@pytest.fixture(autouse=True)
+def _queues():
+    client.create_queue("letters")
+    client.create_queue("default", max_attempts=3)
+    client.create_queue("mail", dead_letter_queue="letters")
+    yield
+    for queue in ("default", "mail", "letters"):
+        client.drop_queue(queue, force=True)
+
+
+@pytest.fixture
+def sent():
+    """The name of each signal, with the status at that time."""
+    found = []
+    names = {getattr(signals, f"task_{one}"): one for one in ("enqueued", "started", "finished")}
+
+    def record(signal, sender, task_result, **_):
+        assert sender is PgqBackend
+        found.append(f"{names[signal]} {task_result.status}")
+
+    for signal in names:
+        signal.connect(record)
+    yield found
+    for signal in names:
+        signal.disconnect(record)
+
+
+def finished(result):
+    drain(client, tasks, with_scheduled=True)
+    result.refresh()
+    return result
+
+
+def test_a_result_goes_from_ready_to_successful(sent):
+    result = shop.add.using(priority=5, queue_name="mail").enqueue(1, 2, 3, task=4)
+    stored = shop.add.get_result(result.id)
+    for one in result, stored:
+        assert (one.status, one.args, one.kwargs) == ("READY", [1, 2, 3], {"task": 4})
+        assert (one.attempts, one.errors, one.started_at, one.finished_at) == (0, [], None, None)
+    assert stored.task == result.task
+    assert_enqueued(client, "mail", task=shop.add)
+    assert_enqueued(client, "mail", task=prepare(shop.add, 1, 2, 3, task=4))
+
+    assert finished(result).return_value == 10
+    assert result.worker_ids == [client.get_job(int(result.id)).worker]
+    assert result.enqueued_at <= result.finished_at
+    assert sent == ["enqueued READY", "started RUNNING", "finished SUCCESSFUL"]
+
+
+def test_enqueue_joins_the_transaction():
+    with transaction.atomic():
+        results = [shop.add.enqueue(1), async_to_sync(shop.add.aenqueue)(1)]
+        for result in results:
+            result.refresh()
+        transaction.set_rollback(True)
+    for result in results:
+        with pytest.raises(TaskResultDoesNotExist):
+            result.refresh()
+
+
+def test_priority_and_deferral():
+    low, high = (shop.add.using(priority=one).enqueue(1) for one in (-100, 100))
+    deferred = shop.add.using(run_after=LATER).enqueue(1)
+    assert [str(run.job.job_id) for run in drain(client, tasks).runs] == [high.id, low.id]
+    stored = shop.add.get_result(deferred.id)
+    assert (stored.status, stored.task.run_after) == ("READY", LATER)
+
+
+def test_a_project_without_time_zones_gets_naive_times():
+    naive = LATER.replace(tzinfo=None)
+    with override_settings(USE_TZ=False, TIME_ZONE="Asia/Tokyo"):
+        stored = shop.add.get_result(shop.add.using(run_after=naive).enqueue(1).id)
+    assert (stored.task.run_after, stored.enqueued_at.tzinfo) == (naive, None)
+    assert client.get_job(int(stored.id)).run_at == LATER - timedelta(hours=9)
+
+
+@pytest.mark.parametrize(("value", "arrives"), [(None, None), ({1: (b"a",)}, {"1": ["a"]})])
+def test_a_coroutine_gets_and_returns_json_values(value, arrives):
+    result = finished(shop.echo.enqueue(value))
+    assert async_to_sync(shop.echo.aget_result)(result.id).return_value == arrives
+    assert result.args == [arrives]
+
+
+@pytest.mark.parametrize(("value", "error"), [(LATER, TypeError), ("\0", InvalidJson)])
+def test_an_argument_must_be_json(value, error):
+    with pytest.raises(error):
+        shop.echo.enqueue(value)
+
+
+@pytest.mark.parametrize("queue", ["default", "mail"])
+def test_an_exception_is_not_retried_by_default(queue, sent):
+    result = finished(shop.fail.using(queue_name=queue).enqueue())
+    (error,) = result.errors
+    assert (result.status, result.attempts, error.exception_class) == ("FAILED", 1, KeyError)
+    assert error.traceback.startswith("Traceback (most recent call last):\n")
+    assert error.traceback.endswith("KeyError: 'attempt 1'\n")
+    assert result.finished_at
+    assert sent[1:] == ["started RUNNING", "finished FAILED"]
+
+
+def test_an_alias_with_retry_retries_up_to_the_limit_of_the_queue(sent):
+    retrying = shop.fail.using(backend="retrying")
+    result = finished(retrying.enqueue(until=3))
+    assert result.return_value == [2, result.worker_ids]
+    assert (result.attempts, all(result.worker_ids)) == (3, True)
+    assert shop.fail.get_result(result.id).backend == "retrying"
+    assert sent[1:] == [*["started RUNNING"] * 3, "finished SUCCESSFUL"]
+
+    result = finished(retrying.enqueue())
+    assert [one.traceback[-3] for one in result.errors] == ["1", "2", "3"]
+    assert sent[-2:] == ["started RUNNING", "finished FAILED"]
+
+
+@pytest.mark.parametrize("alias", ["default", "retrying"])
+def test_a_return_value_that_is_not_json_fails_at_once(alias):
+    result = finished(shop.return_a_set.using(backend=alias).enqueue())
+    assert (result.status, [one.exception_class for one in result.errors]) == (
+        "FAILED",
+        [TypeError],
+    )
+
+
+def test_a_failing_receiver_does_not_fail_the_task():
+    def broken(**_):
+        raise RuntimeError
+
+    signals.task_finished.connect(broken)
+    try:
+        assert finished(shop.add.enqueue(1)).return_value == 1
+    finally:
+        signals.task_finished.disconnect(broken)
+
+
+def test_a_cancelled_job_has_failed():
+    result = shop.add.enqueue(1)
+    client.cancel(int(result.id))
+    result.refresh()
+    assert (result.status, result.errors[0].exception_class) == ("FAILED", JobFailed)
+
+
+@pytest.mark.parametrize("result_id", ["", "abc", "-1", "999999", "9" * 19, "9" * 5000, None])
+def test_an_unknown_id_has_no_result(result_id):
+    with pytest.raises(TaskResultDoesNotExist):
+        shop.add.get_result(result_id)
+
+
+def test_other_jobs_have_no_result():
+    malformed = client.enqueue("default", [], headers={"task": "shop.tasks.add"})
+    for job in shop.typed.enqueue(1), malformed:
+        with pytest.raises(TaskResultDoesNotExist):
+            shop.add.get_result(str(job.job_id))
+    assert [run.outcome for run in drain(client, tasks).runs] == ["dead", "acked"]
+
+
+def test_an_unknown_task_is_not_imported_and_waits_for_a_worker_that_knows_it():
+    Path("shop/newer.py").write_text("from .tasks import task\n@task\ndef f(): return 1\n", "utf-8")
+    payload, headers = {"args": [], "kwargs": {}}, {"task": "shop.newer.f"}
+    job = client.enqueue("default", payload, headers=headers, keep_done=timedelta(days=1))
+    assert [run.outcome for run in drain(client, tasks, limit=1).runs] == ["released"]
+    with pytest.raises(TaskResultDoesNotExist, match="not an imported Django task"):
+        task_backends["default"].get_result(str(job.job_id))
+    assert "shop.newer" not in sys.modules
+
+    newer = reload(import_module("shop.newer"))
+    assert finished(newer.f.get_result(str(job.job_id))).return_value == 1
+
+
+def test_a_lambda_is_rejected():
+    with pytest.raises(InvalidTask, match="lambda"):
+        shop.task(eval("lambda: 1"))
+
+
+def test_a_task_runs_periodically():
+    tasks.schedule(prepare(shop.add, 20, 22), cron="@yearly")
+    tasks.worker().run(until_idle=True)
+    with connection.cursor() as cursor:
+        cursor.execute(
+            "update pgq_sql.schedule set tick_at = '2020-01-01Z', due_at = '2020-01-01Z'"
+        )
+    client.sweep()
+    job, *_ = client.list_jobs(queue="default", state="ready")
+    assert finished(shop.add.get_result(str(job.job_id))).return_value == 42
+
+
+def test_results_are_kept_for_the_configured_time():
+    def kept(**options):
+        entry = {"BACKEND": settings.PGQ_BACKEND, "OPTIONS": options}
+        with override_settings(TASKS={"default": entry}), connection.cursor() as cursor:
+            result = shop.add.enqueue(1)
+            cursor.execute("select keep_done from pgq_sql.job where id = %s", [result.id])
+            return cursor.fetchone()[0]
+
+    assert kept() == timedelta(days=7)
+    assert kept(KEEP_RESULTS=timedelta(hours=1)) == timedelta(hours=1)
+    assert kept(KEEP_RESULTS=None) is None
+
+
+@pytest.mark.parametrize("options", [{"RETRIES": 3}, {"RETRY": 3}, {"KEEP_RESULTS": 60}])
+def test_a_wrong_option_is_named(options):
+    with pytest.raises(ImproperlyConfigured, match=min(options)):
+        PgqBackend("default", {"OPTIONS": options})

@@ -1,0 +1,124 @@
+"""PgqBackend runs django.tasks tasks. `backend_cases.py` has the cases that share one process."""
+
+from pathlib import Path
+
+import pytest
+
+SETTINGS = """
+from datetime import timedelta
+
+PGQ_BACKEND = "pgq_sql.django.backend.PgqBackend"
+API = "django.tasks" if django.VERSION >= (6,) else "django_tasks"
+TASKS = {
+    "default": {"BACKEND": PGQ_BACKEND, "QUEUES": ["default", "mail"]},
+    "retrying": {"BACKEND": PGQ_BACKEND, "OPTIONS": {"RETRY": True}},
+    "dummy": {"BACKEND": f"{API}.backends.dummy.DummyBackend"},
+}
+"""
+
+TASKS = """
+import os
+from importlib import import_module
+from pathlib import Path
+
+from django.conf import settings
+
+from pgq_sql.django import tasks
+
+task = import_module(settings.API).task
+
+
+@task
+def add(a, b=0, /, *more, **named):
+    return a + b + sum(more) + sum(named.values())
+
+
+@task
+async def echo(value):
+    return value
+
+
+@task(takes_context=True)
+def fail(context, until=99):
+    if context.attempt < until:
+        raise KeyError(f"attempt {context.attempt}")
+    return [len(context.task_result.errors), context.task_result.worker_ids]
+
+
+@task
+def return_a_set():
+    return {1}
+
+
+@task(backend="dummy")
+def borrowed():
+    return "borrowed"
+
+
+@task
+def crash_once():
+    if not (marker := Path("crashed")).exists():
+        marker.touch()
+        os._exit(1)
+    return "recovered"
+
+
+@tasks.task()
+def typed(n: int) -> int:
+    return n
+"""
+
+
+@pytest.fixture
+def shop(project):
+    project.write("settings.py", SETTINGS)
+    project.write("shop/tasks.py", TASKS)
+    return project
+
+
+def test_the_backend_follows_the_task_api(shop):
+    shop.write("cases.py", Path(__file__).with_name("backend_cases.py").read_text("utf-8"))
+    done = shop.python(
+        *("-m", "pytest", "-q", "-p", "no:django", "-W", "error", "cases.py"),
+        env={"DJANGO_SETTINGS_MODULE": "settings", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+    )
+    assert " passed" in done.stdout
+
+
+def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
+    shop.write(
+        "run.py",
+        """
+        import django
+
+        django.setup()
+
+        from datetime import timedelta
+        from pgq_sql.django import client, tasks
+        from shop.tasks import add, borrowed, crash_once, echo, fail, typed
+
+        if __name__ == "__main__":
+            for queue in tasks.queues:
+                client.create_queue(queue, retry_delay=timedelta(0), keep_done=timedelta(days=1))
+            results = [
+                crash_once.enqueue(),
+                add.using(queue_name="mail").enqueue(1, 2),
+                echo.enqueue("hello"),
+                borrowed.using(backend="default").enqueue(),
+                fail.enqueue(),
+            ]
+            job = typed.enqueue(7)
+            tasks.worker(processes=1).run(until_idle=True)
+            for one in results:
+                one.refresh()
+            print(*(one.return_value for one in results[:-1]), job.result())
+            for one in results[0], results[-1]:
+                print(one.status, one.attempts, *(e.exception_class.__name__ for e in one.errors))
+        """,
+    )
+    done = shop.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
+    assert done.stdout.splitlines() == [
+        "recovered 3 hello borrowed 7",
+        "SUCCESSFUL 2 ChildProcessError",
+        "FAILED 1 KeyError",
+    ]
