@@ -20,6 +20,9 @@ class WaitHook(Protocol):
     A hook may have a `timeout_hint`, which becomes the hint of `WaitTimeout`.
     """
 
+    runs_jobs: bool
+    """Whether the hook runs jobs itself, as a test does, and so can end an uncommitted job."""
+
     def polled(self, job_id: int, has_timeout: bool) -> bool: ...
 
     async def async_polled(self, job_id: int, has_timeout: bool) -> bool: ...

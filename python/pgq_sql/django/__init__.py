@@ -4,7 +4,8 @@
 the database that the settings name at the time of each call, and join the current `atomic()` block.
 """
 
+from ._ack import atomic_ack
 from ._connections import async_client, client
 from ._registry import tasks
 
-__all__ = ["async_client", "client", "tasks"]
+__all__ = ["async_client", "atomic_ack", "client", "tasks"]

@@ -42,9 +42,9 @@ class _FromSettings:
         key = alias, schema, {**entry, "OPTIONS": dict(entry["OPTIONS"])}
         known, resolved = self._cached
         if key != known:
-            plain: Any = self._kind(_settings.conninfo(), schema=schema)
+            plain: Any = self._kind(_settings.unchecked_conninfo(), schema=schema)
             # An idle connection would keep the test runner from dropping the test database.
-            database = database_of(plain).without_idle_connections()
+            database = database_of(plain).without_idle_connections(_settings.require_access)
             proxy = partial(ConnectionProxy, connections, alias)
             resolved = with_database(plain, database.joining(proxy))
             self._cached = key, resolved
@@ -59,6 +59,8 @@ class _FromSettings:
         return database_of(self._resolved())
 
     def _with(self, database: Any) -> Any:
+        if database.current is None:
+            _settings.require_access()  # the copy does not use Django's connection
         return with_database(self._resolved(), database)
 
 

@@ -25,6 +25,11 @@ class DjangoTasks(Tasks):
 
     _backends: Backends | None = None
 
+    def __init__(self) -> None:
+        super().__init__(client, async_client, application="django")
+        # The clients have the default codec. Asking them would read the settings in `prepare`.
+        self._clients.custom_round_trips = []
+
     @property
     def queues(self) -> list[str]:
         """The queues of the tasks, of their schedules and of the backends in `TASKS`."""
@@ -39,4 +44,4 @@ class DjangoTasks(Tasks):
         return self.worker(queues)
 
 
-tasks = DjangoTasks(client, async_client, application="django")
+tasks = DjangoTasks()

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from typing import Any
 
 from django.conf import settings
-from django.core.exceptions import ImproperlyConfigured
+from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS, connections
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import Conninfo
@@ -43,6 +44,24 @@ def alias() -> str:
 
 def conninfo() -> str:
     """Return the connection string of the database, which is the test database during tests."""
+    require_access()
+    return unchecked_conninfo()
+
+
+def require_access() -> None:
+    """Raise the test runner's error if the running test has not asked for the database.
+
+    The runner may not have created a test database then, and the settings name the real one.
+    """
+    # Django's test cases and pytest-django block access by replacing `ensure_connection`.
+    probe: Any = connections.create_connection(alias())
+    probe.connect = lambda: None
+    with suppress(SynchronousOnlyOperation):
+        probe.ensure_connection()
+
+
+def unchecked_conninfo() -> str:
+    """Like `conninfo`, for a caller that calls `require_access` before it connects."""
     connection = connections[alias()]
     if connection.vendor != "postgresql":
         raise ImproperlyConfigured(

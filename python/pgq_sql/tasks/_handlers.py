@@ -23,6 +23,7 @@ from ..worker._internal import (
     decoded,
     is_coroutine_function,
     log_job,
+    result_encoder,
 )
 from ._bridge import run_in_loop, run_in_thread
 from ._clients import Clients
@@ -124,11 +125,17 @@ def _calling(
         arguments = task._codec().decode(job.payload)
     except InvalidArgument as error:
         raise DeadLetter(str(error)) from None
+    result_encoder.set(partial(_result_of, task))
     token = _running.set((job, task._registry._clients))
     try:
         yield task, partial(task._consumer.handler, **arguments)
     finally:
         _running.reset(token)
+
+
+def _result_of(task: AnyTask, value: object) -> object:
+    result = _encode(task, value)
+    return NULL if result is None and task._codec().returns_value else result
 
 
 def _encode(task: AnyTask, result: object) -> object:

@@ -85,6 +85,8 @@ class Calls:
 class RunOnWait:
     """The `WaitHook` that runs one ready job after each poll."""
 
+    runs_jobs = True
+
     def __init__(self, calls: Calls, outer: Outer = ()) -> None:
         self._calls = calls
         self._outer = outer

@@ -23,8 +23,9 @@ from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, 
 from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._handlers._django_setup import SETTINGS_VARIABLE, django_is_ready, import_application
-from ._handlers._held_job import HeldJob
-from ._handlers._invoke import call_async_handler, call_handler
+from ._handlers._framework_ack import FrameworkAck, result_encoder
+from ._handlers._held_job import ACK_COMMITTED, HeldJob
+from ._handlers._invoke import call_async_handler, call_handler, current_work
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._settlements import Settlement, outcome

@@ -4,8 +4,6 @@ import asyncio
 import importlib
 import logging
 import re
-import signal
-import subprocess
 import sys
 import threading
 from contextlib import asynccontextmanager
@@ -164,62 +162,31 @@ class TestStarlette:
             wait_until(lambda: mailed(conn) == [2], WAIT_TIMEOUT)
 
 
-SETTINGS = """
-import os
-from psycopg.conninfo import conninfo_to_dict
-given = conninfo_to_dict(os.environ["PGQ_DSN"])
-INSTALLED_APPS = ["shop"]
-DATABASES = {"default": {
-    "ENGINE": "django.db.backends.postgresql", "NAME": given["dbname"], "HOST": given["host"],
-    "PORT": given.get("port", ""), "USER": given["user"], "PASSWORD": given.get("password", ""),
-}}
-SECRET_KEY = "x"
-ALLOWED_HOSTS = ["*"]
-USE_TZ = True
-"""
+class TestFlask:
+    @pytest.fixture
+    def module(self, database, tmp_path, monkeypatch):
+        pytest.importorskip("flask_sqlalchemy")
+        write(tmp_path, "shop.py")
+        monkeypatch.syspath_prepend(tmp_path)
+        monkeypatch.setenv("PGQ_DSN", database)
+        module = importlib.import_module("shop")
+        with module.client:
+            yield module
+        with module.app.app_context():
+            module.db.engine.dispose()
+        del sys.modules["shop"]
 
-PRODUCE = """
-import django
-from django.test import RequestFactory
-django.setup()
-from shop.views import order
-for _ in range(3):
-    print(order(RequestFactory().post("/")).content.decode())
-"""
+    @pytest.mark.parametrize("processes", [None, 1])
+    def test_a_request_and_its_job(self, module, shop, processes):
+        for total in (1, 2):
+            assert module.app.test_client().post("/orders", json={"total": total}).json == {
+                "order": total
+            }
+        assert module.tasks.worker(processes=processes).run(until_idle=True).acked == 2
+        assert mailed(shop) == [1, 2]
 
-
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_django(database, shop, tmp_path, number):
-    pytest.importorskip("django")
-    write(tmp_path, "shop/")
-    (tmp_path / "settings.py").write_text(SETTINGS)
-    environment = {
-        "PGQ_DSN": database,
-        "DJANGO_SETTINGS_MODULE": "settings",
-        "PYTHONPATH": str(tmp_path),
-        "PYTHONWARNINGS": "error",
-    }
-    produced = subprocess.run(
-        [sys.executable, "-c", PRODUCE],
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert (produced.stdout.count("order"), produced.stderr) == (3, "")
-    working = subprocess.Popen(
-        [sys.executable, "-m", "django", "work"],
-        env=environment,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-    )
-    try:
-        wait_until(lambda: mailed(shop) == [1, 2, 3], WAIT_TIMEOUT)
-        working.send_signal(number)
-        out, err = working.communicate(timeout=WAIT_TIMEOUT)
-    finally:
-        working.kill()
-        working.wait()
-    assert (working.returncode, err) == (0, "")
-    assert "acked=3" in out
+    def test_a_request_that_does_not_commit_enqueues_nothing(self, module, shop):
+        with module.app.test_request_context():
+            job = module.send.enqueue(1)
+            assert module.client.get_job(job.job_id, conn=module.db.session)
+        assert count(shop, "pgq_sql.jobs") == 0

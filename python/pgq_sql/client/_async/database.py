@@ -85,12 +85,15 @@ class Database:
         clone.current = current
         return clone
 
-    def without_idle_connections(self) -> Self:
-        """Return a copy that closes each of its own connections after use."""
+    def without_idle_connections(self, check: Callable[[], None]) -> Self:
+        """Return a copy that opens a connection for each use, unless `check` raises."""
+
+        async def connect() -> OwnConnection:
+            check()
+            return await self.connector.open()
+
         clone = copy.copy(self)
-        clone.source = OwnConnections(
-            self.connector.open, self.sessions, MAX_CONNECTIONS, keep_idle=False
-        )
+        clone.source = OwnConnections(connect, self.sessions, MAX_CONNECTIONS, keep_idle=False)
         return clone
 
     def for_handlers(self, limit: int, label: str | None = None) -> Self:

@@ -42,8 +42,7 @@ class ReadingResults(BaseClient):
         Holds no connection between polls. Requires schema release 0002.
         """
         pauses, hook = Pauses(job_id, timeout), current_hook()
-        # A test's hook runs the job in the default transaction.
-        reader = self if hook else self._result_reader(job_id)
+        reader = self if hook and hook.runs_jobs else self._result_reader(job_id)
         while _is_pending(found := reader.get_result(job_id)):
             if not (hook and hook.polled(job_id, timeout is not None)):
                 sleep(pauses.next())

@@ -13,6 +13,7 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
+from ...worker._internal import result_encoder
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -28,6 +29,8 @@ def run(
     signals.task_started.send_robust(type(backend), task_result=result)
     context = [base.TaskContext(task_result=result)] if task.takes_context else []
     retries = backend.retry
+    encode = result_encoder.get()
+    result_encoder.set(lambda returned: encode(as_json(returned)))  # for atomic_ack
     try:
         returned = task.call(*context, *result.args, **result.kwargs)
         retries = False  # a retry for an invalid return value would repeat work that has been done

@@ -8,12 +8,16 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
+from contextvars import ContextVar
 
 from . import _django
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob
 from ._outcome_log import log_failures
 from ._settlements import Settlement, from_exception, from_result, released
+
+current_work: ContextVar[object] = ContextVar("pgq_sql.work")
+"""The job or batch that the running handler has received."""
 
 
 def call_handler(
@@ -30,6 +34,7 @@ def call_handler(
     try:
         try:
             work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
+            current_work.set(work)
             result = call(consumer.handler, work)
         finally:
             returned()
@@ -55,6 +60,7 @@ async def call_async_handler(
     """Like `call_handler`. The jobs are released if the worker has `cancelled` the coroutine."""
     try:
         work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
+        current_work.set(work)
         result = await call(consumer.handler, work, returned=returned)
         settlements = from_result(consumer, jobs, result)
         if result is None:

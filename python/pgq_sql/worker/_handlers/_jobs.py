@@ -227,10 +227,10 @@ async def _async_store_progress(
         await sender.heartbeat_many(*ids_and_tokens(jobs), progresses=texts, conn=conn)
 
 
-def _ack(client: Client, job: HeldJob, conn: Joinable) -> str:
+def _ack(client: Client, job: HeldJob, conn: Joinable, result: object = None) -> str:
     if (keep_done := job._transaction.keep_done) is None:
-        return client.ack(*job.key, conn=conn)
-    return client.ack_and_keep(*job.key, keep_done, conn=conn)
+        return client.ack(*job.key, result, conn=conn)
+    return client.ack_and_keep(*job.key, keep_done, result, conn=conn)
 
 
 def _ack_batch(client: Client, jobs: Batch, conn: Joinable) -> list[str]:

@@ -17,6 +17,8 @@ Report = Callable[[Any, bool], None]
 
 
 class _WaitReporter:
+    runs_jobs = False
+
     def __init__(self, report: Report) -> None:
         self._report = report
 

@@ -1,0 +1,100 @@
+"""Commits a task's ORM writes together with the ack of its job."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextvars import ContextVar
+from functools import partial, wraps
+from typing import ParamSpec, TypeVar, overload
+
+from django.db import connections, transaction
+
+from ..errors import InvalidState
+from ..worker import AsyncRunningJob, RunningJob
+from ..worker._internal import ACK_COMMITTED, FrameworkAck, current_work, is_coroutine_function
+from . import _settings
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+_open_for: ContextVar[object] = ContextVar("pgq_sql.atomic_ack", default=None)
+"""The job that an enclosing block will ack."""
+
+
+@overload
+def atomic_ack() -> AbstractContextManager[None]: ...
+@overload
+def atomic_ack(function: Callable[P, R], /) -> Callable[P, R]: ...
+def atomic_ack(function: Callable[P, R] | None = None, /) -> object:
+    """Like `transaction.atomic`, but the transaction also acks the running job.
+
+    If the lease is lost, the transaction rolls back and raises LeaseLost. The decorator stores the
+    function's return value as the job's result; a `with` block stores none. If no job is running,
+    as in a direct call of the task, this is an ordinary atomic block.
+    """
+    if function is None:
+        return _Block()
+    if not (inspect.isfunction(function) or inspect.ismethod(function)):
+        raise TypeError(
+            f"atomic_ack requires a function, not {type(function).__name__};"
+            " write it below the task's decorator"
+        )
+    generators = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+    if generators or is_coroutine_function(function):
+        raise TypeError(
+            f"atomic_ack requires a synchronous function, and {function.__qualname__} is not;"
+            " a coroutine can call one with sync_to_async"
+        )
+
+    @wraps(function)
+    def in_transaction(*args: P.args, **kwargs: P.kwargs) -> R:
+        with _transaction() as returned:
+            returned.append(value := function(*args, **kwargs))
+            return value  # type: ignore[no-any-return]
+
+    return in_transaction
+
+
+class _Block(ExitStack):
+    """The value of `atomic_ack()`, which is also a decorator, as that of `atomic()` is."""
+
+    def __enter__(self) -> None:  # type: ignore[override]
+        self.enter_context(_transaction())
+
+    def __call__(self, function: Callable[P, R]) -> Callable[P, R]:
+        return atomic_ack(function)
+
+
+@contextmanager
+def _transaction() -> Iterator[list[object]]:
+    """Run the block and the ack in one transaction. The block may append its return value."""
+    alias, job = _settings.alias(), current_work.get(None)
+    atomic = partial(transaction.atomic, using=alias)
+    returned: list[object] = []
+    if job is None or job is _open_for.get():
+        with atomic():
+            yield returned
+        return
+    if not isinstance(job, RunningJob | AsyncRunningJob):
+        raise InvalidState("atomic_ack cannot ack a batch", hint="Use Batch.transaction().")
+    if job._transaction.ack is ACK_COMMITTED:
+        raise InvalidState(
+            "the job is already acked", hint="Use atomic_ack once, as the last step."
+        )
+    connection = connections[alias]
+    ack = FrameworkAck(job, connection, atomic)
+    with ExitStack() as stack:
+        stack.callback(_open_for.reset, _open_for.set(job))
+        with atomic():
+            # Unlike a query, SHOW does not take the transaction's snapshot.
+            with connection.cursor() as cursor:
+                cursor.execute("show transaction_isolation")
+                if cursor.fetchone() != ("read committed",):
+                    stack.enter_context(ack.one_snapshot())
+            yield returned
+            ack.send(*returned)
+    # An enclosing transaction may still roll back. The worker finds out whether it has.
+    if connection.get_autocommit():
+        ack.committed()

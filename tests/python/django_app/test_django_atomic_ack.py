@@ -1,0 +1,121 @@
+"""atomic_ack commits a task's writes if and only if it acks the job."""
+
+from datetime import timedelta
+
+SETTINGS = """
+TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
+DATABASES["default"]["OPTIONS"] = {"isolation_level": 3}  # REPEATABLE READ
+"""
+
+TASKS = """
+from asgiref.sync import sync_to_async
+from django.db import connection, transaction
+from pgq_sql.django import _connections, atomic_ack, tasks
+from pgq_sql.tasks import current_job
+
+try:
+    from django.tasks import task
+except ImportError:
+    from django_tasks import task
+
+def write(text):
+    with connection.cursor() as cursor:
+        cursor.execute("insert into writes values (%s)", [text])
+
+@atomic_ack()
+def nested(text):
+    write(text)
+
+@tasks.task()
+@atomic_ack
+def decorated(case: str) -> set[str]:
+    job = current_job()
+    nested(case)
+    job.set_progress(1)
+    if case == "fails":
+        raise ValueError
+    if case == "rolls back":
+        transaction.set_rollback(True)
+    if case == "callback fails":
+        transaction.on_commit(lambda: 1 / 0)
+    if case == "lost":
+        with _connections.plain_client() as other:
+            other.dead_letter(job.job_id, job.token, "lost")
+    return {case * 1000 if case == "large" else case}
+
+@tasks.task()
+def block() -> None:
+    with atomic_ack():
+        write("block")
+    raise ValueError
+
+@tasks.task()
+async def coroutine() -> str:
+    return await sync_to_async(atomic_ack(lambda: write("coroutine") or "done"))()
+
+@task
+@atomic_ack
+def standard():
+    write("standard")
+    return 1, 2
+"""
+
+RUN = """
+import asyncio
+from django.db import connection
+from pgq_sql import JobFailed, ResultNotKept
+from pgq_sql.django import atomic_ack, client, tasks
+from pgq_sql.testing import drain
+from shop.tasks import block, coroutine, decorated, nested, standard
+
+def outcome(job):
+    try:
+        return job.result(0)
+    except (JobFailed, ResultNotKept) as error:
+        return type(error)
+
+def written():
+    with connection.cursor() as cursor:
+        cursor.execute("delete from writes returning text")
+        return sorted(text for (text,) in cursor.fetchall())
+
+cases = {
+    "commits": {"commits"},
+    "callback fails": {"callback fails"},
+    "large": ResultNotKept,
+    "fails": JobFailed,
+    "rolls back": JobFailed,
+    "lost": JobFailed,
+}
+for run in (
+    lambda: tasks.worker().run(until_idle=True),
+    lambda: tasks.worker(processes=1).run(until_idle=True),
+    lambda: asyncio.run(tasks.async_worker().run(until_idle=True)),
+    lambda: drain(client, tasks),
+):
+    jobs = [*map(decorated.enqueue, cases), block.enqueue(), coroutine.enqueue()]
+    result = standard.enqueue()
+    report = run()
+    assert report.acked == 6, report
+    result.refresh()
+    assert result.return_value == [1, 2]
+    assert list(map(outcome, jobs)) == [*cases.values(), None, "done"]
+    assert written() == ["block", "callback fails", "commits", "coroutine", "large", "standard"]
+
+nested("no job")
+assert written() == ["no job"]
+for wrong in (decorated, asyncio.sleep):
+    try:
+        atomic_ack(wrong)
+    except TypeError:
+        continue
+    raise AssertionError(wrong)
+"""
+
+
+def test_writes_commit_with_the_ack(project, client, conn):
+    conn.execute("create table writes (text text)")
+    client.create_queue("default", max_attempts=1, keep_done=timedelta(hours=1), max_payload=1024)
+    project.write("shop/tasks.py", TASKS)
+    project.write("settings.py", SETTINGS)
+    project.script(RUN)
