@@ -540,6 +540,36 @@ comment on column run_limit.max_run_time is 'Longest duration of an attempt.';
 comment on column run_limit.deadline is 'Latest end of the attempt''s lease; null if token is 0.';
 comment on column run_limit.sweep_at is 'When _sweep_run_limits next checks the row.';
 
+-- attempt_start: when attempts started, for the jobs whose own row does not show it.
+--
+-- Most attempts have no row, because their start follows from the end of the lease; see
+-- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later.
+create table attempt_start (
+  job_id bigint not null,
+  token bigint not null,
+  started_at timestamptz,
+  sweep_at timestamptz not null,
+  primary key (job_id, token)
+);
+
+create index attempt_start_sweep on attempt_start (sweep_at);
+
+comment on table attempt_start is 'Start times of attempts that do not follow from their leases.';
+comment on column attempt_start.job_id is 'Id of the job.';
+comment on column attempt_start.token is 'Token of the attempt.';
+comment on column attempt_start.started_at is 'Database time at the claim, or null if unknown.';
+comment on column attempt_start.sweep_at is 'When _sweep_attempt_starts next checks the row.';
+
+-- starts_known_from: the Unix time, in seconds, from which every call maintains attempt_start. It
+-- is unset if the installation had no queue before release 0003.
+--
+-- Release 0002 changes leases without recording their start. The upgrade sets a time one minute
+-- ahead, because calls run the old functions until it commits.
+create sequence starts_known_from;
+
+comment on sequence starts_known_from is
+  'From when the start of an attempt follows from its lease. Set by the upgrade to release 0003.';
+
 -- job_error: the first and the latest failed attempts of each job.
 --
 -- Only the holder of a job's row lock adds or trims its rows. Ending a job does not touch them, so
@@ -955,6 +985,10 @@ comment on column dead_job.blocks is
 -- stop logical replicas and fire DDL event triggers.
 --
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
+--
+-- Since release 0003, restore_data also has the key started_at, even for an acked job. A new
+-- column, or a new comment, would need a lock on the table during the upgrade.
+--
 -- There is no check constraint, because each ack would parse it again.
 create table done_job (
   id bigint not null,
@@ -2707,6 +2741,7 @@ as $$
       ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
@@ -4630,6 +4665,35 @@ $$;
 
 comment on function _add_error_details is 'Private: stores details with a job''s latest error, and with a dead letter''s copy.';
 
+-- _attempt_start: returns one row with the time of the claim that gave a job its lease. The time is
+-- null if the job has no lease or the time is unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
+--         at the attempt's deadline. Whatever gives a lease another end must call _record_start.
+--         No job is claimed before run_at or enqueued_at, so they show whether release 0002 may
+--         have changed the lease.
+--         Call it as _history_row is called, so that the planner inlines it.
+create or replace function _attempt_start(j job)
+returns table (started_at timestamptz)
+language sql
+stable
+as $$
+  select case when j.lease_until is not null then nullif(coalesce(
+    (select coalesce(s.started_at, 'infinity')
+      from attempt_start s where s.job_id = j.id and s.token = j.token),
+    (select r.deadline - r.max_run_time
+      from run_limit r where r.job_id = j.id and r.token = j.token),
+    case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
+        < pg_sequence_last_value('starts_known_from')) is not true
+      then j.lease_until - coalesce(j.visibility_timeout,
+        (select q.visibility_timeout from queue q where q.version = j.settings)) end),
+    'infinity') end
+$$;
+
+comment on function _attempt_start is 'Private: returns one row with the time of the claim that gave a job its lease. The time is null if the job has no lease or the time is unknown.';
+
 -- _copy_errors: gives a new job the error history of the job that it replaces.
 --
 -- Locks:  none. Moving the rows instead could wait for _sweep_errors.
@@ -4767,38 +4831,6 @@ $$;
 
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
--- _history_row: returns the row of done_job that records an ended job.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
---         Like _watermark, it relies on the pinned search_path of the calling function.
---         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
---         run_at is the time at which a retry was due, and not the job's position in its group.
-create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
-returns setof done_job
-language sql
-stable
-as $$
-  select
-    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
-    case when e.attempt > 1 and e.lease_until is not null then e.run_at
-      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
-      else coalesce(e.resume_at, e.run_at) end,
-    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
-    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
-    e.last_error, done_at, done_at + e.keep_done,
-    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
-      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
-      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
-      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
-      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
-      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
-    end
-$$;
-
-comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
-
 -- _link_dead_letter: ensures that a dead letter's error history has an entry of the job that died.
 --
 -- Locks:  none; the dead letter is new.
@@ -4881,6 +4913,56 @@ $$;
 
 comment on function _record_errors is 'Private: adds the current attempt of each job to its error history.';
 
+-- _record_start: stores the start of an attempt, unless it is already stored. Null means unknown.
+--
+-- Locks:  none. The caller has locked the job.
+-- Raises: nothing.
+create or replace function _record_start(job_id bigint, token bigint, started_at timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into attempt_start (job_id, token, started_at, sweep_at)
+  values (job_id, token, started_at, _now() + interval '1 minute')
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_start is 'Private: stores the start of an attempt, unless it is already stored. Null means unknown.';
+
+-- _start_custom_lease: records the start of an attempt whose claim has its own visibility_timeout,
+-- and returns that timeout.
+--
+-- Locks:  none. The caller has locked the job.
+-- Raises: nothing.
+-- Notes:  The function is strict, so other claims do not call it. pop acks its jobs at once, so
+--         only those with history need a start.
+create or replace function _start_custom_lease(
+  visibility_timeout interval,
+  job_id bigint,
+  old_token bigint,
+  keeps_history boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+volatile
+strict
+set search_path from current
+as $$
+begin
+  if keeps_history or current_setting(_setting_name('popping'), true) is distinct from 'on' then
+    perform _record_start(
+      job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
+  end if;
+  return visibility_timeout;
+end
+$$;
+
+comment on function _start_custom_lease is 'Private: records the start of an attempt whose claim has its own visibility_timeout, and returns that timeout.';
+
 -- _successor: returns the latest dead letter or replay that succeeds a job, or null. That job may
 -- have ended since.
 --
@@ -4909,6 +4991,45 @@ end
 $$;
 
 comment on function _successor is 'Private: returns the latest dead letter or replay that succeeds a job, or null. That job may have ended since.';
+
+-- _sweep_attempt_starts: checks up to n rows of attempt_start, deletes those that are not the last
+-- attempt of a live or dead job, and returns whether more may be due.
+--
+-- Locks:  the rows of attempt_start (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  One statement looks in both tables, so it finds a job that is moving between them.
+create or replace function _sweep_attempt_starts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from attempt_start s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from attempt_start s
+  where s.ctid = any (due)
+    and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a live or dead job, and returns whether more may be due.';
 
 -- _sweep_errors: checks up to n error histories, deletes those whose job is no longer stored, and
 -- returns whether more may be due.
@@ -5025,6 +5146,41 @@ end
 $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
+
+-- _history_row: returns the row of done_job that records an ended job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
+--         Like _watermark, it relies on the pinned search_path of the calling function.
+--         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
+--         run_at is the time at which a retry was due, and not the job's position in its group.
+create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
+returns setof done_job
+language sql
+stable
+as $$
+  select
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
+      else coalesce(e.resume_at, e.run_at) end,
+    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
+    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
+    e.last_error, done_at, done_at + e.keep_done,
+    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'started_at', s.started_at,
+      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
+      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
+      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+      else jsonb_build_object('started_at', s.started_at)
+    end
+  from _attempt_start(e) s
+$$;
+
+comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
 
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
@@ -8673,6 +8829,9 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from attempt_start s
+  where s.ctid = any (array(
+    select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -8810,6 +8969,9 @@ declare
   old_ids bigint[];
   items loose_end[];
 begin
+  perform _record_start(j.id, j.token, s.started_at)
+  from job j, _attempt_start(j) s
+  where j.id = any (ids) and j.lease_until is not null;
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
@@ -10553,6 +10715,9 @@ begin
     from unnest(job_ids, tokens, keep_dones, actions) u (id, token, keep_done, action)
     where u.keep_done is not null and coalesce(u.action, 'ack') = 'ack'
   loop
+    perform _record_start(j.id, j.token, s.started_at)
+    from job j, _attempt_start(j) s
+    where j.id = item.id and j.token = item.token and j.lease_until > _now();
     update job j
     set keep_done = item.keep_done, lease_until = _now() + interval '1 hour'
     where j.id = item.id and j.token = item.token and j.lease_until > _now();
@@ -11112,6 +11277,7 @@ comment on function heartbeat is
 -- Locks:  the job rows, in id order.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
 -- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
+--         The first heartbeat of an attempt records its start.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -11176,7 +11342,13 @@ begin
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
       and j.id <> all (too_large)
-    returning j.id, j.lease_until
+    returning j.id, j.lease_until, (
+      -- The subquery sees the lease as it was before the update.
+      select _record_start(o.id, o.token, s.started_at)
+      from job o, _attempt_start(o) s
+      where o.id = j.id
+        and not exists (
+          select from attempt_start x where x.job_id = j.id and x.token = j.token offset 0))
   )
   select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
   into done, deadlines
@@ -16193,6 +16365,45 @@ comment on function get_result is
   'dead-letter queue is dead, and has reason and letter_id while its dead letter is stored. '
   'Errors: 22023.';
 
+-- get_started_at: returns when the last attempt of a job started.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Only a job that died with a lease has a worker in dead_job.
+create or replace function get_started_at(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return coalesce(
+    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
+    (select (
+        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
+      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
+    (select (d.restore_data ->> 'started_at')::timestamptz
+      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
+end
+$$;
+
+comment on function get_started_at is
+  'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
+  'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
+  'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
+  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
+  '0003 or up to a minute after it. Errors: 22023.';
+
 -- list_jobs: returns a page of jobs in id order.
 --
 -- Locks:  none.
@@ -18153,13 +18364,13 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq']),
+          'replacement_seq_seq', 'attempt_start']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -18822,7 +19033,7 @@ comment on function _exported_jobs is 'Private: returns the live, dead and unexp
 -- Raises: nothing.
 -- Notes:  The export has that time in the job's last error record. This function deletes the entry,
 --         because the sweep that recovers the lease adds it. Without such a record, the lease ends
---         at the import.
+--         at the import. The export does not have the start of the attempt.
 create or replace function _import_expired_leases()
 returns void
 language plpgsql
@@ -18836,6 +19047,13 @@ as $$
 declare
   lease record;
 begin
+  perform _record_start(j.id, j.token, null)
+  from import_line l
+  cross join lateral (
+    select x.id, x.token from job x
+    where x.id = _imported_id(l.id) and x.lease_until is not null offset 0
+  ) j
+  where l.type = 'job' and l.fields ->> 'lease_until' is not null;
   for lease in
     select e.job_id, e.number, e.failed_at
     from import_line l
@@ -21074,8 +21292,9 @@ volatile
 set search_path from current
 as $$
 begin
-  return true = any (
-    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n)]);
 end
 $$;
 
@@ -23063,7 +23282,8 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _claim_grouped.visibility_timeout,
+          _start_custom_lease(_claim_grouped.visibility_timeout,
+            j.id, j.token, j.keep_done is not null, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -23397,7 +23617,7 @@ comment on function _limit_lock_key is 'Private: returns the key of the advisory
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
 --         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
 --         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
---         lease, whatever time it has read. The attempt's deadline is copied to the new token.
+--         lease, whatever time it has read. The attempt's deadline and start pass to the new token.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -23448,7 +23668,9 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token
+    returning j.id, j.token, (
+      select _record_start(j.id, j.token, s.started_at)
+      from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
@@ -23810,7 +24032,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          claim.visibility_timeout,
+          _start_custom_lease(
+            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

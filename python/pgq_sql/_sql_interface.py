@@ -139,6 +139,7 @@ FUNCTIONS = {
     "get_progress": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "get_result": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ("state", "kept",
         "result", "reason", "error", "letter_id")),
+    "get_started_at": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "grant_access": Function("0001", "custom", {"role": "name", "capability": "text"}, ("role",
         "capability"), ()),
     "heartbeat": Function("0001", "worker", {"job_id": "bigint", "token": "bigint",

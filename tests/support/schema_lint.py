@@ -46,6 +46,7 @@ INLINED = [
     "_kept_lane",
     "_next_job_id",
     "_producer_clock",
+    "_attempt_start",
     "_history_row",
     "_watermark",
 ]

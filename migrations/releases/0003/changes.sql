@@ -393,6 +393,25 @@ begin
 end
 $$;
 
+create or replace function _attempt_start(j job)
+returns table (started_at timestamptz)
+language sql
+stable
+as $$
+  select case when j.lease_until is not null then nullif(coalesce(
+    (select coalesce(s.started_at, 'infinity')
+      from attempt_start s where s.job_id = j.id and s.token = j.token),
+    (select r.deadline - r.max_run_time
+      from run_limit r where r.job_id = j.id and r.token = j.token),
+    case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
+        < pg_sequence_last_value('starts_known_from')) is not true
+      then j.lease_until - coalesce(j.visibility_timeout,
+        (select q.visibility_timeout from queue q where q.version = j.settings)) end),
+    'infinity') end
+$$;
+
+comment on function _attempt_start is 'Private: returns one row with the time of the claim that gave a job its lease. The time is null if the job has no lease or the time is unknown.';
+
 create or replace function _batch_requests(
   shared job_request,
   items jsonb,
@@ -1005,7 +1024,8 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _claim_grouped.visibility_timeout,
+          _start_custom_lease(_claim_grouped.visibility_timeout,
+            j.id, j.token, j.keep_done is not null, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -1635,6 +1655,9 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from attempt_start s
+  where s.ctid = any (array(
+    select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -2666,12 +2689,15 @@ as $$
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'started_at', s.started_at,
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+      else jsonb_build_object('started_at', s.started_at)
     end
+  from _attempt_start(e) s
 $$;
 
 create or replace function _import_expired_leases()
@@ -2687,6 +2713,13 @@ as $$
 declare
   lease record;
 begin
+  perform _record_start(j.id, j.token, null)
+  from import_line l
+  cross join lateral (
+    select x.id, x.token from job x
+    where x.id = _imported_id(l.id) and x.lease_until is not null offset 0
+  ) j
+  where l.type = 'job' and l.fields ->> 'lease_until' is not null;
   for lease in
     select e.job_id, e.number, e.failed_at
     from import_line l
@@ -3367,6 +3400,7 @@ as $$
       ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
@@ -3746,7 +3780,9 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token
+    returning j.id, j.token, (
+      select _record_start(j.id, j.token, s.started_at)
+      from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
@@ -3886,6 +3922,9 @@ declare
   old_ids bigint[];
   items loose_end[];
 begin
+  perform _record_start(j.id, j.token, s.started_at)
+  from job j, _attempt_start(j) s
+  where j.id = any (ids) and j.lease_until is not null;
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
@@ -4806,6 +4845,21 @@ end
 $$;
 
 comment on function _record_reported_failures is 'Private: records that the current attempt of each job ended without a crash, although its last_error is that of an expired lease.';
+
+create or replace function _record_start(job_id bigint, token bigint, started_at timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  insert into attempt_start (job_id, token, started_at, sweep_at)
+  values (job_id, token, started_at, _now() + interval '1 minute')
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_start is 'Private: stores the start of an attempt, unless it is already stored. Null means unknown.';
 
 create or replace function _record_suspects(job_ids bigint[])
 returns void
@@ -6112,6 +6166,43 @@ $$;
 
 comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 
+create or replace function _set_keep_done(
+  job_ids bigint[],
+  tokens bigint[],
+  keep_dones interval[],
+  actions text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  item record;
+begin
+  perform _check_settle_arrays(job_ids, tokens,
+    array[_array_bounds(keep_dones), _array_bounds(actions)], '{keep_dones,actions}');
+  perform _check_duration('keep_done', k, true) from unnest(keep_dones) k;
+  perform _lock_batch(job_ids, tokens);
+  for item in
+    select u.id, u.token, nullif(_fixed_interval_or_inf(u.keep_done), '0') as keep_done
+    from unnest(job_ids, tokens, keep_dones, actions) u (id, token, keep_done, action)
+    where u.keep_done is not null and coalesce(u.action, 'ack') = 'ack'
+  loop
+    perform _record_start(j.id, j.token, s.started_at)
+    from job j, _attempt_start(j) s
+    where j.id = item.id and j.token = item.token and j.lease_until > _now();
+    update job j
+    set keep_done = item.keep_done, lease_until = _now() + interval '1 hour'
+    where j.id = item.id and j.token = item.token and j.lease_until > _now();
+  end loop;
+end
+$$;
+
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
 language plpgsql
@@ -6302,6 +6393,30 @@ return array(
 
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
 
+create or replace function _start_custom_lease(
+  visibility_timeout interval,
+  job_id bigint,
+  old_token bigint,
+  keeps_history boolean,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+volatile
+strict
+set search_path from current
+as $$
+begin
+  if keeps_history or current_setting(_setting_name('popping'), true) is distinct from 'on' then
+    perform _record_start(
+      job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
+  end if;
+  return visibility_timeout;
+end
+$$;
+
+comment on function _start_custom_lease is 'Private: records the start of an attempt whose claim has its own visibility_timeout, and returns that timeout.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -6317,13 +6432,13 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq']),
+          'replacement_seq_seq', 'attempt_start']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -6479,6 +6594,39 @@ volatile
 return (0.05 + 0.95 * random()) * least(greatest(waited / 4, '1 second'), '5 minutes');
 
 comment on function _suspect_delay is 'Private: returns how long to postpone a suspect that has waited for the given time.';
+
+create or replace function _sweep_attempt_starts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from attempt_start s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from attempt_start s
+  where s.ctid = any (due)
+    and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a live or dead job, and returns whether more may be due.';
 
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -6856,8 +7004,9 @@ volatile
 set search_path from current
 as $$
 begin
-  return true = any (
-    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n)]);
 end
 $$;
 
@@ -7477,7 +7626,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          claim.visibility_timeout,
+          _start_custom_lease(
+            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -8629,6 +8779,128 @@ comment on function get_progress is
   'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
   'attempt. Returns null if there is none or the job does not exist.';
 
+create or replace function get_started_at(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return coalesce(
+    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
+    (select (
+        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
+      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
+    (select (d.restore_data ->> 'started_at')::timestamptz
+      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
+end
+$$;
+
+comment on function get_started_at is
+  'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
+  'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
+  'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
+  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
+  '0003 or up to a minute after it. Errors: 22023.';
+
+create or replace function heartbeat_many(
+  job_ids bigint[],
+  tokens bigint[],
+  extends interval[] default null,
+  progresses jsonb[] default null
+)
+returns table (
+  ordinal bigint,
+  job_id bigint,
+  outcome text,
+  lease_until timestamptz,
+  observed_at timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  batch record;
+  last integer;
+  done bigint[];
+  deadlines timestamptz[];
+  too_large bigint[];
+begin
+  perform _check_settle_arrays(
+    job_ids, tokens, array[_array_bounds(extends), _array_bounds(progresses)],
+    '{extends,progresses}');
+  perform _check_lease('extend', e) from unnest(extends) e;
+  too_large := array(
+    select u.id from unnest(job_ids, progresses) u (id, progress)
+    where octet_length(u.progress::text) > 65536);
+  batch := _sort_batch(job_ids);
+  if batch.slice is not null then
+    perform _lock_batch(job_ids, tokens);
+    for i in 1..cardinality(job_ids) by batch.slice loop
+      last := i + batch.slice - 1;
+      return query
+      select x.ordinal + i - 1, x.job_id, x.outcome, x.lease_until, x.observed_at
+      from heartbeat_many(job_ids[i:last], tokens[i:last], extends[i:last], progresses[i:last]) x;
+    end loop;
+    return;
+  end if;
+
+  with updated as (
+    update job j
+    set lease_until = least(
+        clock + coalesce(
+          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
+          j.visibility_timeout,
+          (select q.visibility_timeout from queue q where q.version = j.settings)),
+        (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
+      progress = coalesce(
+        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
+    where j.id = any (batch.ids)
+      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.lease_until > clock
+      and j.id <> all (too_large)
+    returning j.id, j.lease_until, (
+      -- The subquery sees the lease as it was before the update.
+      select _record_start(o.id, o.token, s.started_at)
+      from job o, _attempt_start(o) s
+      where o.id = j.id
+        and not exists (
+          select from attempt_start x where x.job_id = j.id and x.token = j.token offset 0))
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
+  into done, deadlines
+  from updated u;
+
+  return query
+  select u.ordinal, u.job_id,
+    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+      when u.job_id = any (too_large) then 'progress too large'
+      else _lost_or_gone(u.job_id) end,
+    case when done[width_bucket(u.job_id, done)] = u.job_id
+      then deadlines[width_bucket(u.job_id, done)] end,
+    clock
+  from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
 comment on function import_jobs is
   'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
   'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
@@ -9649,7 +9921,12 @@ $$;
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
 
+comment on sequence starts_known_from is
+  'From when the start of an attempt follows from its lease. Set by the upgrade to release 0003.';
+
 comment on sequence sweep_cursor is 'Where the next sweep starts. Written by sweep.';
+
+comment on table attempt_start is 'Start times of attempts that do not follow from their leases.';
 
 comment on table group_sweep is
   'Positions of sweeps among the groups of a queue. Written by _defer_group_unparks.';
@@ -9667,6 +9944,14 @@ comment on table schedule_declaration is 'Lists of schedules. Written by declare
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
+
+comment on column attempt_start.job_id is 'Id of the job.';
+
+comment on column attempt_start.started_at is 'Database time at the claim, or null if unknown.';
+
+comment on column attempt_start.sweep_at is 'When _sweep_attempt_starts next checks the row.';
+
+comment on column attempt_start.token is 'Token of the attempt.';
 
 comment on column group_sweep.group_key is 'The first group that the next sweep examines.';
 

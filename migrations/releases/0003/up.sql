@@ -42,6 +42,30 @@ create table if not exists group_sweep (
   primary key (queue_id, writer)
 );
 
+create table if not exists attempt_start (
+  job_id bigint not null,
+  token bigint not null,
+  started_at timestamptz,
+  sweep_at timestamptz not null,
+  primary key (job_id, token)
+);
+
+create index if not exists attempt_start_sweep on attempt_start (sweep_at);
+create sequence if not exists starts_known_from;
+
+do $$
+declare
+  storage constant "char" := (select relpersistence from pg_class where oid = 'job'::regclass);
+begin
+  if storage <> (select relpersistence from pg_class where oid = 'attempt_start'::regclass) then
+    execute format(
+      'alter table attempt_start set %s', case storage when 'u' then 'unlogged' else 'logged' end);
+  end if;
+  if exists (select from queue) then
+    perform setval('starts_known_from', date_part('epoch', clock_timestamp())::bigint + 60);
+  end if;
+end $$;
+
 create table if not exists moved_jobs (
   first_id bigint not null,
   last_id bigint primary key,
@@ -105,7 +129,8 @@ begin
       values ('last_sweep'::regclass, 'timeline'::regclass), ('sweep_cursor', 'timeline'),
         ('moved_jobs', 'queue'), ('remote_subscription', 'subscription'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule'),
-        ('group_sweep', 'group_cursor')
+        ('group_sweep', 'group_cursor'), ('attempt_start', 'run_limit'),
+        ('starts_known_from', 'timeline')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import get_args
 
@@ -11,7 +12,7 @@ from starlette.responses import Response
 
 from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
-from ..errors import InvalidArgument, QueueNotFound
+from ..errors import InvalidArgument, QueueNotFound, VersionMismatch
 from ..words import State
 from . import _filter, _format
 from ._actions import offered
@@ -98,11 +99,14 @@ def job(request: Request) -> Response:
     """Show a job, its failed attempts, its related jobs and why it is waiting."""
     found = find_job(request)
     job_id = found["job_id"]
+    started_at = None
+    with suppress(VersionMismatch):  # Release 0002 has no start times.
+        started_at = client_of(request).get_started_at(job_id)
     source = "{schema}.get_job_errors(%(id)s::bigint)"
     return render(
         request,
         "job",
-        job=found,
+        job={**found, "started_at": started_at},
         task_length=MAX_SHOWN,
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),

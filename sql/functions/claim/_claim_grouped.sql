@@ -55,7 +55,8 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _claim_grouped.visibility_timeout,
+          _start_custom_lease(_claim_grouped.visibility_timeout,
+            j.id, j.token, j.keep_done is not null, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

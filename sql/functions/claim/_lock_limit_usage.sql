@@ -7,7 +7,7 @@
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
 --         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
 --         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
---         lease, whatever time it has read. The attempt's deadline is copied to the new token.
+--         lease, whatever time it has read. The attempt's deadline and start pass to the new token.
 --         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
 --         That scan misses a claim that began before the limit and is still uncommitted.
 create or replace function _lock_limit_usage(target queue)
@@ -58,7 +58,9 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token
+    returning j.id, j.token, (
+      select _record_start(j.id, j.token, s.started_at)
+      from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
   select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at

@@ -93,7 +93,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          claim.visibility_timeout,
+          _start_custom_lease(
+            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

@@ -24,6 +24,9 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from attempt_start s
+  where s.ctid = any (array(
+    select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));

@@ -35,6 +35,9 @@ declare
   old_ids bigint[];
   items loose_end[];
 begin
+  perform _record_start(j.id, j.token, s.started_at)
+  from job j, _attempt_start(j) s
+  where j.id = any (ids) and j.lease_until is not null;
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (

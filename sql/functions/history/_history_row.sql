@@ -20,10 +20,13 @@ as $$
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'started_at', s.started_at,
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+      else jsonb_build_object('started_at', s.started_at)
     end
+  from _attempt_start(e) s
 $$;

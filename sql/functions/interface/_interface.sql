@@ -98,6 +98,7 @@ as $$
       ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),

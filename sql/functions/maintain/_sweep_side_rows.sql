@@ -11,7 +11,8 @@ volatile
 set search_path from current
 as $$
 begin
-  return true = any (
-    array[_sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n)]);
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n)]);
 end
 $$;

@@ -31,6 +31,9 @@ begin
     from unnest(job_ids, tokens, keep_dones, actions) u (id, token, keep_done, action)
     where u.keep_done is not null and coalesce(u.action, 'ack') = 'ack'
   loop
+    perform _record_start(j.id, j.token, s.started_at)
+    from job j, _attempt_start(j) s
+    where j.id = item.id and j.token = item.token and j.lease_until > _now();
     update job j
     set keep_done = item.keep_done, lease_until = _now() + interval '1 hour'
     where j.id = item.id and j.token = item.token and j.lease_until > _now();

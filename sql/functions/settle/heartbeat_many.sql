@@ -3,6 +3,7 @@
 -- Locks:  the job rows, in id order.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid duration.
 -- Notes:  Neither lease_until nor progress is indexed, so this is a HOT update.
+--         The first heartbeat of an attempt records its start.
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -67,7 +68,13 @@ begin
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
       and j.lease_until > clock
       and j.id <> all (too_large)
-    returning j.id, j.lease_until
+    returning j.id, j.lease_until, (
+      -- The subquery sees the lease as it was before the update.
+      select _record_start(o.id, o.token, s.started_at)
+      from job o, _attempt_start(o) s
+      where o.id = j.id
+        and not exists (
+          select from attempt_start x where x.job_id = j.id and x.token = j.token offset 0))
   )
   select coalesce(array_agg(u.id order by u.id), '{}'), array_agg(u.lease_until order by u.id)
   into done, deadlines

@@ -4,7 +4,7 @@
 -- Raises: nothing.
 -- Notes:  The export has that time in the job's last error record. This function deletes the entry,
 --         because the sweep that recovers the lease adds it. Without such a record, the lease ends
---         at the import.
+--         at the import. The export does not have the start of the attempt.
 create or replace function _import_expired_leases()
 returns void
 language plpgsql
@@ -18,6 +18,13 @@ as $$
 declare
   lease record;
 begin
+  perform _record_start(j.id, j.token, null)
+  from import_line l
+  cross join lateral (
+    select x.id, x.token from job x
+    where x.id = _imported_id(l.id) and x.lease_until is not null offset 0
+  ) j
+  where l.type = 'job' and l.fields ->> 'lease_until' is not null;
   for lease in
     select e.job_id, e.number, e.failed_at
     from import_line l

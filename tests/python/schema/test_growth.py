@@ -201,6 +201,7 @@ CALLS = {
     "get_result": "get_result({done})",
     "job_moved_to": "job_moved_to({done})",
     "get_progress": "get_progress({running})",
+    "get_started_at": "get_started_at({running})",
     "get_job_errors": "get_job_errors({dead})",
     "get_external_ids": "get_external_ids({scheduled})",
     "get_job_by_external_id": "get_job_by_external_id('q', 'x')",

@@ -60,6 +60,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
             hint = f"Its id belongs to shard {owner}, and this is shard {shard}."
         raise JobNotFound(f"job {job_id} does not exist", hint=hint)
     values = {field.name: getattr(found, field.name) for field in fields(found)}
+    values["started_at"] = compatibility.started_at(ctx.client, job_id)
     task = shown_task(found.headers, found.payload)
     shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
     shown["external_id"] = ", ".join(external_ids) or None

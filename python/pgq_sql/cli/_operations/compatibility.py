@@ -5,7 +5,7 @@ privileges of release 0001.
 """
 
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, TypeVar
 
 from psycopg.errors import UndefinedTable
@@ -42,6 +42,11 @@ def job_details(
         _if_available(lambda: client.get_external_ids(job_id), []),
         _if_available(lambda: client.explain_job(job_id), []),
     )
+
+
+def started_at(client: Client, job_id: int) -> datetime | None:
+    """Return when a job's last attempt started, if that is known."""
+    return _if_available(lambda: client.get_started_at(job_id), None)
 
 
 def job_moved_to(client: Client, job_id: int) -> int | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 from uuid import UUID
 
@@ -63,6 +63,17 @@ class Inspecting(BaseClient):
         """Return the external ids of a job, sorted. Requires schema release 0002."""
         ids: list[str] = await self._value(conn, "get_external_ids", job_id=job_id)
         return ids
+
+    async def get_started_at(
+        self, job_id: int, *, conn: AsyncJoinable | None = None
+    ) -> datetime | None:
+        """Return when a job's current attempt started, or the attempt in which the job ended.
+
+        Return None if there is no such attempt, or if the time is unknown. Requires schema
+        release 0003.
+        """
+        started_at: datetime | None = await self._value(conn, "get_started_at", job_id=job_id)
+        return started_at
 
     async def explain_job(
         self, job_id: int, *, conn: AsyncJoinable | None = None

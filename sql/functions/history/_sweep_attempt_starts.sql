@@ -1,0 +1,36 @@
+-- _sweep_attempt_starts: checks up to n rows of attempt_start, deletes those that are not the last
+-- attempt of a live or dead job, and returns whether more may be due.
+--
+-- Locks:  the rows of attempt_start (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  One statement looks in both tables, so it finds a job that is moving between them.
+create or replace function _sweep_attempt_starts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from attempt_start s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from attempt_start s
+  where s.ctid = any (due)
+    and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;

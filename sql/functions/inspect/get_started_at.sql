@@ -1,0 +1,38 @@
+-- get_started_at: returns when the last attempt of a job started.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Only a job that died with a lease has a worker in dead_job.
+create or replace function get_started_at(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return coalesce(
+    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
+    (select (
+        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
+      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
+    (select (d.restore_data ->> 'started_at')::timestamptz
+      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
+end
+$$;
+
+comment on function get_started_at is
+  'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
+  'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
+  'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
+  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
+  '0003 or up to a minute after it. Errors: 22023.';
