@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Protocol
 
+from django.apps import apps
+
+from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..worker import Worker
 from ._connections import async_client, client
+from ._discovery import discover
 
 
 class Backends(Protocol):
@@ -36,8 +40,14 @@ class DjangoTasks(Tasks):
         return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        if apps.ready:
+            discover()
         if self._backends:
             self._backends.register()
+        if not self._tasks:
+            raise InvalidArgument(
+                "no task is registered", hint="Define tasks in the tasks.py of an installed app."
+            )
         return super()._handlers(is_async, queues)
 
     def _default_worker(self, queues: Iterable[str] | None) -> Worker:

@@ -36,9 +36,14 @@ def import_application(name: str) -> ModuleType:
     if _needs_setup() and not any(map(_OWN_SETUP.search, _sources(name))):
         _set_up()
     module = import_module(name)
+    set_up_django()
+    return module
+
+
+def set_up_django() -> None:
+    """Set Django up if that is still needed. The application may work without it."""
     if _needs_setup() and (error := _set_up()):
         log.warning("Django is not set up, because %s is unusable: %r", SETTINGS_VARIABLE, error)
-    return module
 
 
 def _needs_setup() -> bool:

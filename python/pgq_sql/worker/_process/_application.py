@@ -17,7 +17,7 @@ from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
 from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
-from .._handlers._django_setup import import_application
+from .._handlers._django_setup import django_is_ready, import_application, set_up_django
 from ._pickling import Loader, copy_with_closures, plain_copy
 
 HINT = (
@@ -42,9 +42,8 @@ class Application:
             queue: loaders.require(one, f"the handler for queue {queue}")
             for queue, one in self.consumers.items()
         }
-        return partial(
-            _load, self.references, loaders.require(self.client, "the client"), consumers
-        )
+        client = loaders.require(self.client, "the client")
+        return partial(_load, self.references, django_is_ready(), client, consumers)
 
 
 class HasApplication:
@@ -175,11 +174,13 @@ def _kind(value: object) -> str:
 
 
 def _load(
-    references: Sequence[str], client: Loader, consumers: Mapping[str, Loader]
+    references: Sequence[str], uses_django: bool, client: Loader, consumers: Mapping[str, Loader]
 ) -> Application:
     # These modules may set up logging and the like, even if they do not define the handlers.
     for path in references:
         import_application(path.partition(":")[0])
+    if uses_django:
+        set_up_django()
     return Application(client(), {queue: load() for queue, load in consumers.items()})
 
 

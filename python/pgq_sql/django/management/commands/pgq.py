@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from argparse import REMAINDER, ArgumentParser
-from contextlib import redirect_stderr, redirect_stdout
+from collections.abc import Sequence
+from contextlib import redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from typing import Any
 
@@ -13,12 +15,13 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import BaseCommand, CommandError, call_command
 from django.core.management.base import OutputWrapper
-from django.db import connections
+from django.db import DEFAULT_DB_ALIAS, OperationalError, connections
 
 from ....cli._app import run, run_program
 from ....cli._host import Host
 from ....worker._internal import is_library
 from ... import _settings
+from ..._discovery import discover
 
 
 class Command(BaseCommand):
@@ -27,6 +30,8 @@ class Command(BaseCommand):
     help = "Runs a pgq command, such as worker or stats, on the project's database."
     requires_system_checks = ()  # only a worker runs them
     _program = "manage.py"
+    _arguments: list[str] | None = None
+    """The arguments of `pgq` on the command line. `call_command` passes them to `handle`."""
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         """Declare the arguments for `call_command`."""
@@ -57,9 +62,16 @@ class Command(BaseCommand):
 
     def handle(self, *args: str, **options: Any) -> None:
         """Run the command. Under `call_command`, a failure raises CommandError."""
-        host = self._host(options["skip_checks"])
-        if self._called_from_command_line:
-            run_program(self._arguments, host)
+        try:
+            host = self._host(options["skip_checks"])
+            if self._arguments is not None:
+                run_program(self._arguments, host)
+            self._call(args, host)
+        except ImproperlyConfigured as error:
+            raise CommandError(error) from error
+
+    def _call(self, args: Sequence[str], host: Host) -> None:
+        handlers, level = logging.root.handlers[:], logging.root.level
         try:
             with redirect_stdout(_stream(self.stdout)), redirect_stderr(_stream(self.stderr)):
                 run(args, host)
@@ -69,14 +81,20 @@ class Command(BaseCommand):
             if status:
                 notes = getattr(error, "__notes__", [f"pgq exited with status {status}"])
                 raise CommandError(*notes, returncode=status) from None
+        finally:
+            # A worker's log handler would go on writing to the stream of this call.
+            logging.root.handlers = handlers
+            logging.root.setLevel(level)
 
     def _host(self, skip_checks: bool) -> Host:
         migrate = f"{self._program} migrate"
+        if (alias := _settings.current().database) != DEFAULT_DB_ALIAS:
+            migrate += f" --database {alias}"
         modules = [one.name for one in apps.get_app_configs() if not is_library(one.path)]
         return Host(
             name=f"{self._program} pgq",
-            database=_database,
-            handlers="pgq_sql.django._discovered:tasks",
+            database=lambda: (_settings.conninfo(), _settings.current().schema),
+            handlers="pgq_sql.django:tasks",
             modules=[*modules, *filter(None, [settings.SETTINGS_MODULE])],
             before_worker=partial(self._before_worker, skip_checks),
             after_migrate=_record_migrations,
@@ -87,19 +105,14 @@ class Command(BaseCommand):
         )
 
     def _before_worker(self, skip_checks: bool) -> None:
+        discover()
         if not skip_checks:
-            self.check()
+            with suppress(OperationalError):  # the worker waits for an unreachable database
+                self.check(databases=[_settings.alias()])
         # The worker does not use them, and they would stay open for as long as it runs.
         for connection in connections.all(initialized_only=True):
             if not connection.in_atomic_block:
                 connection.close()
-
-
-def _database() -> tuple[str, str]:
-    try:
-        return _settings.conninfo(), _settings.current().schema
-    except ImproperlyConfigured as error:
-        raise CommandError(error) from error
 
 
 def _record_migrations() -> None:

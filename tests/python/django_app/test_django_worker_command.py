@@ -1,0 +1,131 @@
+"""Workers set Django up, and run the tasks of all apps."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from pgq_sql.worker._internal import import_application
+from support.probes import probe
+from support.resources import WAIT_TIMEOUT
+from support.servers import wait_until
+
+SETTINGS = """
+INSTALLED_APPS += ["django.contrib.contenttypes"]
+DEBUG = True
+"""
+TASKS = """
+import logging
+from datetime import timedelta
+
+from django.contrib.contenttypes.models import ContentType
+
+from pgq_sql.django import tasks
+
+
+@tasks.task(queue="q")
+def greet() -> None:
+    logging.getLogger("shop").info("hello from %s", ContentType.__name__)
+    logging.getLogger("django").warning("a line of Django")
+
+
+@tasks.task(queue="mail")
+def send() -> None: ...
+
+
+tasks.schedule(greet.prepare(), every=timedelta(days=365))
+"""
+LOGGING = """
+LOGGING = {
+    "version": 1,
+    "formatters": {"own": {"format": "own: %(message)s"}},
+    "handlers": {"console": {"class": "logging.StreamHandler", "formatter": "own"}},
+    "root": {"handlers": ["console"], "level": "WARNING"},
+}
+"""
+ENV = {"DJANGO_SETTINGS_MODULE": "settings"}
+
+
+@pytest.fixture
+def shop(project, client):
+    project.write("settings.py", SETTINGS)
+    project.write("shop/tasks.py", TASKS)
+    enqueue(client)
+    return project
+
+
+def enqueue(client):
+    client.enqueue("q", {}, headers={"task": "greet"})
+
+
+def test_children_run_discovered_tasks_and_each_line_is_logged_once(shop, conn):
+    done = shop.manage("pgq", "worker", "--until-idle", "--processes=1", "--queue=q")
+    assert "claimed 1, acked 1" in done.stdout
+    for line in ("queues q; processes 1", "hello from ContentType", "a line of Django"):
+        assert done.stderr.count(line) == 1, done.stderr
+    assert conn.execute("select count(*) from pgq_sql.schedules").fetchone()[0] == 1
+
+
+def test_a_missing_queue_calls_for_migrate(shop):
+    done = shop.manage("pgq", "worker", "--until-idle", status=1)
+    assert done.stderr.endswith("run: manage.py migrate\n")
+
+
+def test_plain_pgq_sets_django_up_and_follows_its_logging(shop):
+    shop.write("settings.py", LOGGING)
+    shop.write("jobs.py", "from shop.tasks import tasks")
+    arguments = "worker", "jobs:tasks", "--until-idle", "--processes=1", "--queue=q"
+    done = shop.python("-m", "pgq_sql", *arguments, env=ENV)
+    assert "claimed 1, acked 1" in done.stdout
+    assert done.stderr.count("own: worker ") == done.stderr.count("queues q") == 1
+
+
+def test_an_application_may_prepare_its_own_setup(project):
+    project.write("settings.py", "import os; SECRET_KEY = os.environ.get('KEY', 'too early')")
+    project.write("jobs/__init__.py", "")
+    project.write("jobs/main.py", "import os, django; os.environ['KEY'] = 'own'; django.setup()")
+    code = """if True:
+        import os, sys
+        from pgq_sql.worker._internal import django_is_ready, import_application
+
+        os.environ["DJANGO_SETTINGS_MODULE"] = "missing"
+        import_application("shop")
+        assert not django_is_ready()
+        os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
+        import_application("jobs.main")
+        print(sys.modules["settings"].SECRET_KEY)
+    """
+    done = project.python("-c", code)
+    assert done.stdout == "own\n"
+    assert "Django is not set up" in done.stderr
+
+
+def test_the_variable_is_ignored_without_django(monkeypatch):
+    monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "settings")
+    monkeypatch.setitem(sys.modules, "django", None)
+    monkeypatch.delitem(sys.modules, "django.apps", raising=False)
+    assert import_application("os") is os
+
+
+@pytest.mark.slow
+def test_reload_watches_the_project_from_any_directory(shop, client, tmp_path_factory):
+    pytest.importorskip("watchfiles")
+    log = (elsewhere := tmp_path_factory.mktemp("elsewhere")) / "log"
+    flags = "--reload", "--queue=q", "--health-port=0"
+    command = [sys.executable, shop.folder / "manage.py", "pgq", "worker", *flags]
+    with (
+        log.open("w") as output,
+        subprocess.Popen(command, cwd=elsewhere, stdout=output, stderr=output) as process,
+    ):
+        try:
+            wait_until(lambda: "hello from" in log.read_text(), WAIT_TIMEOUT)
+            shop.write("shop/tasks.py", "ContentType = int")
+            wait_until(lambda: log.read_text().count("queues q") == 2, WAIT_TIMEOUT)
+            enqueue(client)
+            wait_until(lambda: "hello from int" in log.read_text(), WAIT_TIMEOUT)
+            port = int(log.read_text().rpartition(" port ")[2].split()[0])
+            assert probe(port, "/livez")[0] == 200
+        finally:
+            process.terminate()
+    assert process.returncode == 0
