@@ -17,7 +17,7 @@ def test_the_command_line_takes_djangos_options_anywhere(project):
 
 def test_call_command(tmp_path, empty_database):
     project = Project(tmp_path, empty_database)
-    project.write("settings.py", 'PGQ = {"SCHEMA": "jobs", "QUEUES": {"mail": {}}}')
+    project.write("settings.py", 'PGQ = {"SCHEMA": "jobs"}')
     project.script("""
         import io, json, os
         import pytest
@@ -46,6 +46,7 @@ def test_call_command(tmp_path, empty_database):
         assert not executor.migration_plan(executor.loader.graph.leaf_nodes("pgq_sql"))
         assert "manage.py migrate pgq_sql" in failure(2, "migrate", "--to=base", "--downgrade")
 
+        pgq("create", "mail")
         assert pgq("enqueue", "mail", '"é"').count("\\n") == 1
         assert [one["payload"] for one in json.loads(pgq("jobs", "mail", "--json"))] == ["é"]
         assert "é" in pgq("export")
