@@ -31,6 +31,15 @@ def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, objec
     return arguments
 
 
+def check_type(function: str, name: str, value: object) -> None:
+    """Raise what a client method raises for a keyword of the wrong type."""
+    if name == "options":
+        if not isinstance(value, Mapping | None):
+            raise TypeError(f"options must be a mapping, not {type(value).__name__}")
+    elif value is not None:
+        ADAPTERS[FUNCTIONS[function].arguments.get(name) or _TYPES[name]](name, value)
+
+
 def with_options(options: object, keywords: Mapping[str, Any]) -> object:
     """Return `options` with the keywords that are not None added as JSON values."""
     for name, value in keywords.items():

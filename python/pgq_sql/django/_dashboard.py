@@ -23,8 +23,6 @@ from starlette.authentication import SimpleUser, UnauthenticatedUser
 from ..web import create_app
 from . import _asgi, _settings
 
-_DEFAULTS = {"READ_ONLY": False, "HIDE_PAYLOADS": False, "AUTH": None}
-
 
 @csrf_exempt  # the dashboard checks the origin and its own token
 def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) -> HttpResponseBase:
@@ -54,11 +52,12 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
 
 def _options() -> dict[str, Any]:
     given = _settings.current().dashboard
-    if unknown := given.keys() - _DEFAULTS:
+    known = _settings.DASHBOARD_DEFAULTS
+    if unknown := given.keys() - known:
         raise ImproperlyConfigured(
-            f'PGQ["DASHBOARD"] has no key {min(unknown)!r}; use {", ".join(_DEFAULTS)}'
+            f'PGQ["DASHBOARD"] has no key {min(unknown)!r}; use {", ".join(known)}'
         )
-    return {**_DEFAULTS, **given}
+    return {**known, **given}
 
 
 def _user_name(request: HttpRequest) -> str | None:

@@ -8,18 +8,25 @@ from functools import partial
 from itertools import groupby
 from typing import Any
 
-from django.core.exceptions import ImproperlyConfigured
-from django.db import migrations, router
+from django.core.management import CommandError
+from django.db import DatabaseError, connections, migrations, router, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
+from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.operations.base import Operation
+from django.db.migrations.recorder import MigrationRecorder
 
 from .._db._timeouts import LIFT_DURATION_LIMITS
 from .._schema import _install, _releases
 from .._schema._releases import BASE
+from ..errors import PgqError
 from . import _settings
 
 LABEL = "pgq_sql"
+NEWEST = _install.resolve(_install.HEAD)
+
+Plan = Sequence[tuple[migrations.Migration, bool]]
+"""The migrations that `migrate` runs, and whether each runs backwards."""
 
 # The lock makes a job that is being enqueued either visible to the query or fail.
 _REJECT_JOBS = """\
@@ -35,7 +42,7 @@ begin
     raise exception 'removing schema % would delete the jobs of these queues: %',
       quote_ident(current_schema()), holding
       using errcode = 'object_in_use',
-        hint = 'Delete each queue first: manage.py pgq queue drop NAME --force';
+        hint = 'To delete them, first run: manage.py pgq migrate --downgrade --to base';
   end if;
 end $$;"""
 
@@ -84,13 +91,13 @@ class Release(Operation):
             _collect(editor, self.name, self.previous)
             return
         end, schema = self.end or self.previous, _settings.current().schema
-        with runner(editor.connection) as run:
+        with _command_errors(), runner(editor.connection) as run:
             for statement in _begin(schema, removing=self.removal_follows or end == BASE):
                 run(statement)
             _install.apply(run, schema, partial(_install.at_most, end))
 
 
-def combine_steps(plan: Sequence[tuple[migrations.Migration, bool]] = (), **_: Any) -> None:
+def combine_steps(plan: Plan = (), **_: Any) -> None:
     """Make the first of several migrations do the work of all, as `pgq migrate` does.
 
     Django commits each migration separately. Running calls survive one committed change of release,
@@ -109,15 +116,35 @@ def combine_steps(plan: Sequence[tuple[migrations.Migration, bool]] = (), **_: A
             releases[0].end = releases[-1].previous
 
 
+def catch_up(using: str, plan: Plan = (), **_: Any) -> None:
+    """Install or upgrade the schema if Django has no migration left that would do it.
+
+    The migrations can be turned off, as in tests. Django also records them where they do nothing,
+    and the settings or the routers can select that database later.
+    """
+    if not holds_schema(using) or any(isinstance(one, Migration) for one, _ in plan):
+        return
+    connection = connections[using]
+    if MigrationLoader.migrations_module(LABEL)[0] is None or _all_recorded(connection):
+        with transaction.atomic(using):
+            upgrade(connection, NEWEST)
+
+
 def holds_schema(alias: str) -> bool:
     """Return whether the migrations run on a database."""
-    return alias == _settings.current().database and router.allow_migrate(alias, LABEL)
+    return alias == _settings.alias() and router.allow_migrate(alias, LABEL)
+
+
+def _all_recorded(connection: BaseDatabaseWrapper) -> bool:
+    """Return whether Django has recorded the newest migration as applied."""
+    applied = MigrationRecorder(connection).applied_migrations()
+    return any(label == LABEL and name.startswith(NEWEST) for label, name in applied)
 
 
 def upgrade(connection: BaseDatabaseWrapper, end: str) -> None:
     """Upgrade the schema in a transaction that has just begun, unless it is at `end` or later."""
     schema = _settings.current().schema
-    with runner(connection) as run:
+    with _command_errors(), runner(connection) as run:
         for statement in _begin(schema):
             run(statement)
         # Without work to do, the role does not have to own the schema.
@@ -128,7 +155,7 @@ def upgrade(connection: BaseDatabaseWrapper, end: str) -> None:
 @contextmanager
 def runner(connection: BaseDatabaseWrapper) -> Iterator[_install.Run]:
     """Yield a function that runs a statement verbatim on one of Django's connections."""
-    require_postgresql(connection)
+    _settings.require_postgresql(connection)
     with connection.cursor() as cursor:
 
         def run(statement: str) -> Any:
@@ -138,13 +165,15 @@ def runner(connection: BaseDatabaseWrapper) -> Iterator[_install.Run]:
         yield run
 
 
-def require_postgresql(connection: BaseDatabaseWrapper) -> None:
-    """Raise ImproperlyConfigured for another kind of database."""
-    if connection.vendor != "postgresql":
-        raise ImproperlyConfigured(
-            f"pgq_sql needs PostgreSQL, but database {connection.alias!r} is"
-            f" {connection.display_name}"
-        )
+@contextmanager
+def _command_errors() -> Iterator[None]:
+    """Show the message and the hint of an error. Its context can have thousands of lines."""
+    try:
+        yield
+    except PgqError as error:
+        raise CommandError(_install.with_hint(error)) from error
+    except DatabaseError as error:
+        raise CommandError(_install.with_hint(error.__cause__ or error)) from error
 
 
 def _begin(schema: str, *, removing: bool = False) -> Iterator[str]:
@@ -156,7 +185,7 @@ def _begin(schema: str, *, removing: bool = False) -> Iterator[str]:
 
 def _collect(editor: BaseDatabaseSchemaEditor, start: str, end: str) -> None:
     """Add one step to the output of `sqlmigrate`."""
-    require_postgresql(editor.connection)
+    _settings.require_postgresql(editor.connection)
     schema = _settings.current().schema
     editor.collected_sql += _begin(schema, removing=end == BASE)
     editor.collected_sql += _install.script(schema, start, end)

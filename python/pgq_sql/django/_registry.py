@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from datetime import timedelta
 from typing import Any, Protocol
 
 from django.apps import apps
@@ -10,6 +11,7 @@ from django.apps import apps
 from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..worker import Worker
+from . import _settings
 from ._connections import async_client, client
 from ._discovery import discover
 
@@ -28,6 +30,12 @@ class DjangoTasks(Tasks):
     """Tasks that run in a `Worker` by default, because the ORM is synchronous."""
 
     _backends: Backends | None = None
+    # The last attempt begins about 10 hours after the first.
+    _queue_defaults: Mapping[str, Any] = {
+        "max_attempts": 20,
+        "retry_delay": timedelta(seconds=5),
+        "retry_max_delay": timedelta(hours=1),
+    }
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")
@@ -49,6 +57,13 @@ class DjangoTasks(Tasks):
                 "no task is registered", hint="Define tasks in the tasks.py of an installed app."
             )
         return super()._handlers(is_async, queues)
+
+    def _declared_settings(self) -> dict[str, dict[str, Any]]:
+        """Add `PGQ["QUEUES"]`, whose keys take precedence."""
+        declared = super()._declared_settings()
+        for name, settings in _settings.current().queues.items():
+            declared[name] = {**declared.get(name, {}), **settings}
+        return declared
 
     def _default_worker(self, queues: Iterable[str] | None) -> Worker:
         return self.worker(queues)

@@ -12,8 +12,11 @@ from typing import Any
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.backends.base.base import BaseDatabaseWrapper
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import Conninfo
+
+DASHBOARD_DEFAULTS = {"READ_ONLY": False, "HIDE_PAYLOADS": False, "AUTH": None}
 
 
 @dataclass(frozen=True)
@@ -60,14 +63,19 @@ def require_access() -> None:
         probe.ensure_connection()
 
 
-def unchecked_conninfo() -> str:
-    """Like `conninfo`, for a caller that calls `require_access` before it connects."""
-    connection = connections[alias()]
+def require_postgresql(connection: BaseDatabaseWrapper) -> None:
+    """Raise ImproperlyConfigured for another kind of database."""
     if connection.vendor != "postgresql":
         raise ImproperlyConfigured(
             f"pgq_sql needs PostgreSQL, but the database {connection.alias!r} is"
             f' {connection.display_name}; select another with PGQ["DATABASE"]'
         )
+
+
+def unchecked_conninfo() -> str:
+    """Like `conninfo`, for a caller that calls `require_access` before it connects."""
+    connection = connections[alias()]
+    require_postgresql(connection)
     parameters = connection.get_connection_params()
     if role := connection.settings_dict["OPTIONS"].get("assume_role"):
         options = parameters.get("options", os.environ.get("PGOPTIONS", ""))

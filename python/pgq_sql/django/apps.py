@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from django.apps import AppConfig
-from django.db.models.signals import pre_migrate
+from django.core import checks
+from django.db.models.signals import post_migrate, pre_migrate
 
-from . import _migrating
+from . import _checks, _migrating, _queues
 
 
 class PgqConfig(AppConfig):
@@ -18,3 +19,7 @@ class PgqConfig(AppConfig):
     def ready(self) -> None:
         """Register the signal receivers and the checks."""
         pre_migrate.connect(_migrating.combine_steps, sender=self)
+        post_migrate.connect(_migrating.catch_up, sender=self)
+        post_migrate.connect(_queues.apply_declarations, sender=self)
+        checks.register(_checks.check_configuration, self.label)
+        checks.register(_checks.check_database, checks.Tags.database)

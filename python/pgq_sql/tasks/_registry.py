@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Coroutine, Iterable, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import fields, replace
 from datetime import timedelta
@@ -32,6 +32,8 @@ from ._task import Call, P, T, Task
 
 W = TypeVar("W", Worker, AsyncWorker)
 
+QUEUE_KEYWORDS = {*inspect.signature(Client.create_queue).parameters} - {"self", "queue", "conn"}
+
 
 class Decorator(Protocol):
     """Turns a function into a task."""
@@ -58,6 +60,9 @@ class Tasks(TaskRegistry):
     `application` names the owner of the schedules. By default, two `Tasks` objects are versions of
     one application if modules of the same name create them and they have a queue in common.
     """
+
+    _queue_defaults: Mapping[str, Any] = {}
+    """Replaces the server's defaults for the queues that these tasks and their workers create."""
 
     def __init__(
         self,
@@ -87,8 +92,7 @@ class Tasks(TaskRegistry):
 
         They are the keywords of `Client.create_queue`, and do not change an existing queue.
         """
-        known = inspect.signature(Client.create_queue).parameters.keys() - {"self", "queue", "conn"}
-        if unknown := settings.keys() - known:
+        if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")
         if name in self._queue_settings:
             raise InvalidArgument(f"queue {name} is already declared")
@@ -101,7 +105,7 @@ class Tasks(TaskRegistry):
         NotAllowed if the role lacks the admin capability.
         """
         created = []
-        for name, settings in creation_order(self.queues, self._queue_settings).items():
+        for name, settings in self._creation_order().items():
             try:
                 if self._clients.sync.create_queue(name, **settings, conn=conn):
                     created.append(name)
@@ -112,7 +116,7 @@ class Tasks(TaskRegistry):
     async def async_create_queues(self, *, conn: AsyncJoinable | None = None) -> list[str]:
         """The asyncio version of `create_queues`."""
         created = []
-        for name, settings in creation_order(self.queues, self._queue_settings).items():
+        for name, settings in self._creation_order().items():
             try:
                 if await self._clients.async_.create_queue(name, **settings, conn=conn):
                     created.append(name)
@@ -214,6 +218,12 @@ class Tasks(TaskRegistry):
         finally:
             self._clients = previous
 
+    def _declared_settings(self) -> dict[str, dict[str, Any]]:
+        return dict(self._queue_settings)
+
+    def _creation_order(self) -> dict[str, dict[str, Any]]:
+        return creation_order(self.queues, self._declared_settings(), self._queue_defaults)
+
     def _uses(self, client: Client | AsyncClient) -> bool:
         return client in self._clients._given
 
@@ -227,7 +237,8 @@ class Tasks(TaskRegistry):
             self._module if self._application is None else self._application,
             None if named else self.queues,
             list(self._schedules),
-            dict(self._queue_settings),
+            self._declared_settings(),
+            self._queue_defaults,
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

@@ -63,6 +63,7 @@ class TaskDeclarations:
     """Distinguishes applications that have the same default name."""
     schedules: Sequence[str]
     queue_settings: QueueSettings
+    queue_defaults: Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from graphlib import CycleError, TopologicalSorter
 from typing import Any
@@ -29,14 +29,16 @@ def with_create_hint() -> Iterator[None]:
         raise QueueNotFound(str(error), detail=error.detail, hint=CREATE_HINT) from error.__cause__
 
 
-def creation_order(queues: Iterable[str], settings: QueueSettings) -> dict[str, dict[str, Any]]:
+def creation_order(
+    queues: Iterable[str], settings: QueueSettings, defaults: Mapping[str, Any]
+) -> dict[str, dict[str, Any]]:
     """Return the arguments of `create_queue` for the queues, each after its dead-letter queue."""
     order: TopologicalSorter[str] = TopologicalSorter()
     for name in sorted({*queues, *settings}):
         dead_letter_queue = settings.get(name, {}).get("dead_letter_queue")
         order.add(name, *filter(None, [dead_letter_queue]))
     try:
-        return {name: dict(settings.get(name, {})) for name in order.static_order()}
+        return {name: {**defaults, **settings.get(name, {})} for name in order.static_order()}
     except CycleError as error:
         cycle = ", ".join(error.args[1][1:])
         raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
@@ -60,7 +62,8 @@ def create_queues(
     names = [name for name in queues if not is_pattern(name)]
     names += [one.queue for one in options.schedules]
     settings = options.tasks.queue_settings if options.tasks else {}
-    for name, arguments in creation_order(names, settings).items():
+    defaults = options.tasks.queue_defaults if options.tasks else {}
+    for name, arguments in creation_order(names, settings, defaults).items():
         try:
             with connection() as conn:
                 if client.create_queue(name, **arguments, conn=conn):

@@ -1,0 +1,139 @@
+"""The system checks. What `migrate` can correct is a warning, because an error would stop it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+
+from django.conf import settings
+from django.core import checks
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
+
+from .._db._job_options import check_type
+from .._schema import _install
+from .._schema._releases import BASE
+from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
+from ..tasks._registry import QUEUE_KEYWORDS
+from ..worker._internal import creation_order
+from . import _migrating, _queues, _settings
+from ._connections import client
+
+
+def check_configuration(**_: Any) -> list[checks.CheckMessage]:
+    """Check `PGQ` and the database's engine, without a connection."""
+    if faults := list(_setting_faults()):
+        return [checks.Error(fault, id="pgq_sql.E001") for fault in faults]
+    try:
+        _settings.require_postgresql(connections[_settings.current().database])
+    except ImproperlyConfigured as error:
+        return [checks.Error(str(error), id="pgq_sql.E002")]
+    return []
+
+
+def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
+    """Check the schema and the queues, if the command names the app's database."""
+    # `migrate` runs the checks just before it corrects what they would report.
+    if not databases or sys.argv[1:2] == ["migrate"] or check_configuration():
+        return []
+    if (alias := _settings.current().database) not in databases:
+        return []
+    return list(_schema_warnings(connections[alias])) or list(_queue_warnings(connections[alias]))
+
+
+def _setting_faults() -> Iterator[str]:
+    if not isinstance(given := getattr(settings, "PGQ", {}), Mapping):
+        yield f"PGQ must be a dict, not {type(given).__name__}"
+        return
+    try:
+        current = _settings.current()
+    except ImproperlyConfigured as error:
+        yield str(error)
+        return
+    if not isinstance(current.database, str) or current.database not in connections:
+        yield f'PGQ["DATABASE"] is {current.database!r}, which is not a key of DATABASES'
+    if not isinstance(current.schema, str) or not 0 < len(current.schema.encode()) < 64:
+        yield f'PGQ["SCHEMA"] must be a name of 1 to 63 bytes, not {current.schema!r}'
+    yield from _queue_faults(current.queues)
+    yield from _dashboard_faults(current.dashboard)
+
+
+def _queue_faults(queues: Any) -> Iterator[str]:
+    if not isinstance(queues, Mapping) or not all(
+        isinstance(name, str) and isinstance(one, Mapping) for name, one in queues.items()
+    ):
+        yield 'PGQ["QUEUES"] must map names to settings, as in {"mail": {"max_attempts": 3}}'
+        return
+    for name, keywords in queues.items():
+        for key, value in keywords.items():
+            where = f'PGQ["QUEUES"]["{name}"]'
+            if key not in QUEUE_KEYWORDS:
+                yield f"{where} has no key {key!r}; use {', '.join(sorted(QUEUE_KEYWORDS))}"
+                continue
+            try:
+                check_type("create_queue", key, value)
+            except (PgqError, TypeError, ValueError) as error:
+                yield f"{where}: {error}"
+    try:
+        with suppress(TypeError):  # a dead_letter_queue of the wrong type is reported above
+            creation_order((), queues, {})
+    except PgqError as error:
+        yield f'PGQ["QUEUES"]: {error}'
+
+
+def _dashboard_faults(dashboard: Any) -> Iterator[str]:
+    if not isinstance(dashboard, Mapping):
+        yield f'PGQ["DASHBOARD"] must be a dict, not {type(dashboard).__name__}'
+        return
+    for key, value in dashboard.items():
+        if key not in (known := _settings.DASHBOARD_DEFAULTS):
+            yield f'PGQ["DASHBOARD"] has no key {key!r}; use {", ".join(known)}'
+        elif key != "AUTH" and not isinstance(value, bool):
+            yield f'PGQ["DASHBOARD"]["{key}"] must be True or False, not {value!r}'
+        elif key == "AUTH" and not isinstance(value, str | None):
+            yield f'PGQ["DASHBOARD"]["AUTH"] must be the dotted path of a function, not {value!r}'
+
+
+def _schema_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning]:
+    schema, alias = _settings.current().schema, connection.alias
+    with _migrating.runner(connection) as run:
+        try:
+            if _install.has_reached(run, schema, _migrating.NEWEST):
+                return
+        except VersionMismatch as error:
+            yield checks.Warning(str(error), hint=error.hint, id="pgq_sql.W001")
+            return
+        found = _install.reported(run, schema)
+    state = "missing or not accessible" if found == BASE else f"at release {found}"
+    if not _migrating.holds_schema(alias):
+        hint = "A database router forbids the migrations of pgq_sql here. Allow them, or run"
+        hint += " manage.py pgq migrate."
+    else:
+        hint = f"A migration of pgq_sql is not applied. Run {_migrate(alias)}."
+    yield checks.Warning(
+        f'schema "{schema}" of database {alias!r} is {state}; pgq_sql needs {_migrating.NEWEST}',
+        hint=hint,
+        id="pgq_sql.W001",
+    )
+
+
+def _queue_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning]:
+    for name in _queues.declared():
+        try:
+            with transaction.atomic(connection.alias):
+                client.next_run_at(name, conn=connection)
+        except NotAllowed:
+            return
+        except QueueNotFound:
+            yield checks.Warning(
+                f"queue {name} is declared, but unknown in database {connection.alias!r}",
+                hint=f"Run {_migrate(connection.alias)}.",
+                id="pgq_sql.W002",
+            )
+
+
+def _migrate(alias: str) -> str:
+    return "manage.py migrate" + ("" if alias == "default" else f" --database {alias}")

@@ -1,0 +1,61 @@
+"""Creates the queues that the project declares, and applies their settings."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any, TextIO
+
+from django.core.management import CommandError
+from django.db import connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
+
+from .._schema import _install
+from ..errors import NotAllowed, PgqError
+from . import _migrating, _settings
+from ._connections import client
+from ._discovery import discover
+from ._registry import tasks
+
+
+def declared() -> dict[str, dict[str, Any]]:
+    """Return the arguments of `create_queue` for all queues, each after its dead-letter queue."""
+    discover()
+    return tasks._creation_order()
+
+
+def apply_declarations(
+    using: str, verbosity: int = 1, stdout: TextIO | None = None, **_: Any
+) -> None:
+    """Create the missing queues and change the existing ones, in one transaction."""
+    if not _migrating.holds_schema(using):
+        return
+    connection, schema = connections[using], _settings.current().schema
+    try:
+        with transaction.atomic(using), _migrating.runner(connection) as run:
+            run(_install.READ_COMMITTED)
+            # `migrate` may have applied only the migrations of another app, or gone backwards.
+            if not _install.has_reached(run, schema, _migrating.NEWEST):
+                return
+            changes = _apply(connection)
+    except NotAllowed:
+        sys.stderr.write("pgq_sql: no queue was created or changed; the role needs admin.\n")
+        return
+    for change in changes if verbosity else ():
+        (stdout or sys.stdout).write(f"{change}\n")
+
+
+def _apply(connection: BaseDatabaseWrapper) -> list[str]:
+    changes = []
+    for name, arguments in declared().items():
+        named = tasks._declared_settings().get(name, {})
+        reset = [key for key, value in named.items() if value is None and key != "options"]
+        try:
+            if client.create_queue(name, **arguments, conn=connection):
+                changes.append(f"Created queue {name}")
+            elif named and client.alter_queue(name, **named, reset=reset, conn=connection):
+                changes.append(f"Changed the settings of queue {name}")
+        except NotAllowed:
+            raise
+        except (PgqError, TypeError) as error:
+            raise CommandError(f"queue {name}: {_install.with_hint(error)}") from error
+    return changes

@@ -1,0 +1,79 @@
+"""The system checks name the cause of a wrong configuration."""
+
+import json
+
+WRONG = [
+    ([], "E001", "PGQ must be a dict"),
+    ({"QUEUE": {}}, "E001", "PGQ has no key 'QUEUE'"),
+    ({"DATABASE": "jobs"}, "E001", "'jobs', which is not a key of DATABASES"),
+    ({"SCHEMA": ""}, "E001", 'PGQ["SCHEMA"] must be a name'),
+    ({"QUEUES": ["mail"]}, "E001", "must map names to settings"),
+    ({"QUEUES": {"q": {"attempts": 1}}}, "E001", "has no key 'attempts'"),
+    ({"QUEUES": {"q": {"retry_delay": 5}}}, "E001", "retry_delay must be"),
+    ({"QUEUES": {"q": {"max_run_time": 5}}}, "E001", "max_run_time must be"),
+    ({"QUEUES": {"q": {"options": 5}}}, "E001", "options must be"),
+    ({"QUEUES": {"q": {"dead_letter_queue": ["d"]}}}, "E001", "dead_letter_queue must be"),
+    ({"QUEUES": {"q": {"dead_letter_queue": "q"}}}, "E001", "form a cycle"),
+    ({"DASHBOARD": True}, "E001", "must be a dict"),
+    ({"DASHBOARD": {"READONLY": True}}, "E001", "has no key 'READONLY'"),
+    ({"DASHBOARD": {"READ_ONLY": "no"}}, "E001", "must be True or False"),
+    ({"DASHBOARD": {"AUTH": 1}}, "E001", "must be the dotted path"),
+    ({"DATABASE": "lite"}, "E002", "needs PostgreSQL, but the database 'lite' is SQLite"),
+]
+
+
+def test_wrong_settings_are_errors_that_need_no_connection(project):
+    project.write("settings.py", 'DATABASES["lite"] = {"ENGINE": "django.db.backends.sqlite3"}')
+    done = project.script(f"""
+        import json
+        from django.core.checks import run_checks
+        from django.db import connection
+        from django.test import override_settings
+
+        assert run_checks() == []
+        for setting in {[setting for setting, _, _ in WRONG]!r}:
+            with override_settings(PGQ=setting):
+                (error,) = run_checks()
+                assert error.is_serious()
+                print(json.dumps([error.id, error.msg]))
+        assert connection.connection is None
+    """)
+    for line, (_, number, cause) in zip(done.stdout.splitlines(), WRONG, strict=True):
+        found, message = json.loads(line)
+        assert found == f"pgq_sql.{number}"
+        assert cause in message
+
+
+def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
+    project.write("settings.py", 'PGQ = {"SCHEMA": "jobs", "QUEUES": {"mail": {}}}')
+    done = project.script("""
+        from django.core.checks import run_checks
+        from django.core.management import call_command, execute_from_command_line
+        from pgq_sql.django import client
+        import sys
+
+        def show():
+            found = run_checks(databases=["default"])
+            assert not any(one.is_serious() for one in found)
+            print("|", *found, sep="")
+
+        show()
+        sys.argv[1:] = ["migrate", "pgq_sql", "0001"]
+        execute_from_command_line()
+        del sys.argv[1:]
+        show()
+        call_command("migrate", fake=True)
+        show()
+        call_command("migrate", skip_checks=False, stderr=sys.stdout)
+        show()
+        client.drop_queue("mail")
+        show()
+    """)
+    assert done.stderr == ""
+    missing, old, faked, clean, unknown = done.stdout.split("|")[1:]
+    assert "(pgq_sql.W001) schema \"jobs\" of database 'default' is missing" in missing
+    assert "is at release 0001" in old
+    assert "not applied. Run manage.py migrate." in old
+    assert "is at release 0001" in faked
+    assert clean == "\n"
+    assert "(pgq_sql.W002) queue mail is declared, but unknown" in unknown

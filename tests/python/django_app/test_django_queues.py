@@ -1,0 +1,75 @@
+"""`migrate` and the workers create the queues that the project declares."""
+
+from datetime import timedelta
+
+TASKS = """
+    from pgq_sql.django import tasks
+
+    tasks.queue("mail", max_attempts=2, max_running=4)
+
+    @tasks.task(queue="reports")
+    def report() -> None: ...
+"""
+
+
+def test_migrate_creates_queues_and_applies_the_keys_that_are_named(project, conn):
+    project.write("shop/tasks.py", TASKS)
+    backend = {"BACKEND": "pgq_sql.django.backend.PgqBackend", "QUEUES": ["slow"]}
+    project.write("settings.py", f'TASKS = {{"default": {backend!r}}}\n')
+    # A flush sends post_migrate only if the project has a table.
+    project.write("settings.py", 'INSTALLED_APPS += ["django.contrib.contenttypes"]')
+    done = project.script("""
+        from datetime import timedelta
+        from django.core.management import CommandError, call_command
+        from django.test import override_settings
+        from pgq_sql.django import client, tasks
+
+        def migrate(**queues):
+            with override_settings(PGQ={"QUEUES": queues}):
+                call_command("migrate")
+
+        migrate(
+            mail={"max_attempts": 3, "dead_letter_queue": "spent", "rate_limit": 9},
+            old={"max_run_time": timedelta(minutes=1)},
+        )
+        print("attempts", client.get_job(client.enqueue("mail", {}).job_id).max_attempts)
+        client.alter_queue("mail", max_attempts=8, group_limit=6)
+        changed = {"mail": {"max_attempts": 7, "rate_limit": None}, "old": {"max_run_time": None}}
+        migrate(**changed)
+        migrate(**changed)
+        try:
+            migrate(a={}, mail={"max_attempts": 0})
+        except CommandError as error:
+            print(error)
+
+        client.drop_queue("reports")
+        call_command("flush", interactive=False)
+        tasks.worker(["extra"], create_queues=True).run(until_idle=True)
+    """)
+    lines = done.stdout.splitlines()
+    assert lines.index("Created queue spent") < lines.index("Created queue mail")
+    assert lines.count("Created queue reports") == 2
+    assert "attempts 3" in lines
+    assert lines.count("Changed the settings of queue old") == 1
+    assert any(line.startswith("queue mail: max_attempts") for line in lines)
+    columns = "max_attempts, max_running, rate_limit, group_limit, dead_letter_queue"
+    rows = conn.execute(f"select queue, {columns} from pgq_sql.queues")
+    found = {row[0]: row[1:] for row in rows}
+    # The flush applied the settings of tasks.queue, because PGQ no longer overrode them.
+    assert found.pop("mail") == (2, 4, None, 6, "spent")
+    others = ["extra", "old", "reports", "slow", "spent"]
+    assert found == dict.fromkeys(others, (20, None, None, 1, None))
+    (retried_for,) = conn.execute("""
+        select sum(least(retry_delay * retry_factor ^ n, retry_max_delay))
+        from pgq_sql.queues, generate_series(0, max_attempts - 2) n where queue = 'extra'
+    """).fetchone()
+    assert retried_for // timedelta(hours=1) == 10
+
+
+def test_a_role_without_privileges_can_migrate_an_installed_schema(project, conn, as_role):
+    producer = as_role("producer").info
+    conn.execute(f'grant create on schema public to "{producer.user}"')
+    login = {"USER": producer.user, "PASSWORD": producer.password}
+    project.write("settings.py", f'DATABASES["default"] |= {login!r}')
+    project.write("shop/tasks.py", TASKS)
+    assert "the role needs admin" in project.manage("migrate").stderr
