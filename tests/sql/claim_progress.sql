@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(27);
+select plan(30);
 select setseed(0);
 
 -- Enqueues jobs that must each run alone. With `grouped`, each has a group of its own.
@@ -130,6 +130,18 @@ select is((select count(*) from claim('g', 'w', 10)), 10::bigint, 'max_bytes end
 select create_queue('h'), pg_temp.put_group(repeat(repeat('x', 1000) || ' ', 9) || 'z', 'k', 'h');
 select is((select count(*) from settle_and_claim('{h}', 'w', 9, by_group => '{t}', max_bytes => 2500)),
   3::bigint, 'max_bytes limits a batch');
+
+select create_queue('i', expires_in => '1 h'), pg_temp.put_group('runs', null, 'i'), pg_temp.take('i');
+select pg_temp.suspects('i', 20), pg_temp.put_group('a', null, 'i');
+select set_config('test.ahead', '11 s', true), pg_temp.skip_maintenance('i');
+select is(pg_temp.take('i', 1), 'a', 'a claim continues past suspects that follow a running job');
+
+-- A call that already holds many locks first tests whether a queue with a limit can start a job.
+select create_queue('rate', rate_limit => 1, rate_interval => '1 s');
+select pg_temp.put_group('a b', null, 'rate'), set_config(_setting_name('locks_left'), '100', true);
+select is(pg_temp.take('rate'), 'a', 'the test finds a job that is due at this instant');
+select pg_temp.at(_limited_until(_find_queue('rate'))::text);
+select is(pg_temp.take('rate'), 'b', 'and a limit that ends at this instant');
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(14);
+select plan(19);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -63,6 +63,30 @@ select is(failed_at - now(), '410 s', 'it has ended at its deadline')
 from job_errors where job_id = pg_temp.id('g');
 select is(last_error, 'max_run_time of 10 s exceeded', 'which is the reason for its failure')
 from jobs where payload = '"g"';
+
+-- A claim reuses the capacity of a job with its own max_run_time, and finds no other job.
+select create_queue('own', max_running => 1);
+select enqueue('own', '"i"', options => '{"max_run_time": "10 s"}'), pg_temp.take('own');
+select pg_temp.second(440), pg_temp.skip_maintenance('own');
+select pg_temp.take('own') from generate_series(1, 3);
+select is(token, 2::bigint, 'repeated claims revoke the lease once') from job where payload = '"i"';
+select pg_temp.swept();
+select is(last_error, 'max_run_time of 10 s exceeded', 'the attempt keeps its deadline')
+from jobs where payload = '"i"';
+
+-- The history shows when a job was due, and not when it was unparked or suspended.
+select create_queue('history', keep_done => '1 day');
+select pg_temp.put_group('j parked', 'k', 'history'), pg_temp.take('history'), pg_temp.take('history');
+select pg_temp.second(450), pg_temp.settle('ack', 'j');
+select pg_temp.take('history'), pg_temp.settle('ack', 'parked');
+select is(run_at - now(), '440 s', 'a job that waited for its group')
+from done_jobs where payload = '"parked"';
+select pg_temp.put_group('plain', null, 'history'), pg_temp.put_group('grouped', 'k', 'history');
+select pg_temp.take('history'), pg_temp.settle('retry', 'plain grouped', $$, delay => '0'$$)
+from generate_series(1, 2);
+select suspend(job_id), cancel(job_id) from jobs where queue = 'history';
+select is(run_at - now(), '450 s', 'a suspended retry: ' || payload::text)
+from done_jobs where payload in ('"plain"', '"grouped"');
 
 select * from finish();
 rollback;

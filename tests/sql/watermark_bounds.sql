@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(8);
+select plan(10);
 
 -- Puts the head and the tail of an idle lane on a job.
 create function pg_temp.mark(payload text) returns void language sql as $$
@@ -40,6 +40,19 @@ select create_queue('busy'), pg_temp.put_group('first second', null, 'busy'), pg
 update mark set busy = true where head_id = pg_temp.id('first');
 select set_config('test.ahead', '4 s', true);
 select is(pg_temp.take('busy', 1), 'first', 'the head does not pass the job while it is ready');
+
+-- An unevaluated job lies below the head. The claim finds its group through the next job.
+select create_queue('linked', group_limit => 2), pg_temp.put_group('late next', 'g', 'linked');
+update job set linked = true where payload = '"late"' returning _add_lane(lane_id, true, true);
+select pg_temp.mark('late');
+update mark set head_id = head_id + 1 where head_id = pg_temp.id('late');
+select pg_temp.skip_maintenance('linked');
+select is(pg_temp.take('linked'), 'late next', 'a claim evaluates and returns the job on the tail');
+
+select create_queue('suspects'), pg_temp.put_group('suspect other', null, 'suspects');
+insert into suspect values (pg_temp.id('suspect'), 1, 1, _now());
+select pg_temp.mark('suspect'), _postpone_suspects((_find_queue('suspects')).id, 1, 1);
+select is(state, 'scheduled', 'a suspect on the head is postponed') from get_job(pg_temp.id('suspect'));
 
 select * from finish();
 rollback;

@@ -34,11 +34,15 @@ EQUIVALENT = {
     ),
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
+    "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
     "_evaluate_deps/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
     "_evaluate_deps/lock/for update skip locked": (
         "the claim also locks the job, and a new child resets its evaluation"
+    ),
+    "_expire_in_queue/comparison/(j.run_at, j.id) < (coalesce(m.head, 'infinity'), coalesce(m.head_id, 9223372036854775807))": (
+        "only finds an expired job at the head sooner"
     ),
     "_expired_leases_past_head/comparison/(h.run_at, h.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
         "the first query returns the job at the head"
@@ -62,6 +66,7 @@ EQUIVALENT = {
     "_group_can_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
     "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
+    "_insert_job/fence/replaced.token > 0": "_set_started returns a token of 0 or null unchanged",
     "_interface/grant/_now": "_now only returns the time",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
@@ -82,6 +87,9 @@ EQUIVALENT = {
     ),
     "_record_link_outcome/comparison/j.run_at < 'infinity'": "_unpark_dependents then finds no job",
     "_record_link_outcome/fence/j.lease_until is null": "_unpark_dependents then finds no job",
+    "_reenter_job/comparison/stored.run_at < earliest": (
+        "at the boundary, the job has the same run time and group position either way"
+    ),
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),

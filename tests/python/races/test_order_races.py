@@ -149,6 +149,25 @@ def test_sweep_keeps_a_lease_renewed_after_its_snapshot(queue, connect):
     assert sweep.end() == 0
 
 
+def test_sweep_keeps_a_lease_below_the_head_that_was_renewed_after_its_snapshot(queue, connect):
+    queue.execute(CLOCK.read_bytes())
+    job = scalar(queue, ENQUEUE_UNGROUPED)
+    assert scalar(queue, CLAIM) == job
+    # A volatile limit is computed after the scan has taken its snapshot, and not by the planner.
+    queue.execute(f"""
+        create or replace function pgq_sql._max_expired_run() returns integer
+        language plpgsql volatile as $$ begin {BLOCK} return 100; end $$;
+        insert into pgq_sql.mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+        select lane_id, run_at, id + 1, run_at, id, now(), now(), false from pgq_sql.job""")
+    sweeper = connect()
+    sweeper.execute("set test.ahead = '2 hours'")
+    recovered = "select count from pgq_sql.sweep() where task = 'recovered'"
+    with blocked_call(queue, sweeper, recovered) as sweep:
+        renewed = "select outcome from pgq_sql.heartbeat(%s, 1, '3 hours')"
+        assert scalar(queue, renewed, job) == "extended"
+    assert sweep.end() == 0
+
+
 def test_watermark_does_not_pass_a_job_that_a_sweep_recovers(queue, connect):
     """The job's new run_at must be read after the sweep registers as a producer."""
     inject(queue, NO_SWEEP, wrap("_register_producer", before=BLOCK))

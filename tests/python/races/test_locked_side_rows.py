@@ -1,0 +1,56 @@
+"""Calls that delete the bookkeeping rows of a job or queue skip the locked ones."""
+
+import pytest
+
+from harness.races.interleaving import Race, late
+
+QUEUE_ROWS = {
+    "lane": ("lane", "_lane_id(1, 1)"),
+    "group_cursor": ("group_cursor", "_lane_id(1), 1, 1, 'g'"),
+    "group_sweep": ("group_sweep", "1, 1, 'g'"),
+    "watermark": ("mark", "_lane_id(1), default, now(), 0, now(), 0, now(), now(), false"),
+    "key_cursor": ("mark", "_key_cursor_id(1), default, now(), 0, now(), 0, now(), now(), false"),
+    "queue_option": ("queue_option", "1, 'group_order', '\"fifo\"'"),
+    "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
+    "passed_over": ("passed_over", "1, 'g'"),
+}
+JOB_ROWS = {
+    "job_error": "1, 1, 1, now(), now()",
+    "run_limit": "1, 0, '1 hour', null, now()",
+    "suspect": "1, 1, 1, now()",
+}
+
+
+def lock_all(table):
+    return f"count(*) from (select from {table} for update) locked"
+
+
+@pytest.mark.parametrize("row", QUEUE_ROWS)
+def test_drop_queue_skips_a_locked_row(stage, row):
+    table, values = QUEUE_ROWS[row]
+    stage.conn.execute(f"delete from {table}; insert into {table} values ({values})")
+    then = {f"count(*) from {table}": 1}
+    stage.race(Race([], lock_all(table), "drop_queue('q')", 0, [], then=then))
+
+
+@pytest.mark.parametrize("table", JOB_ROWS)
+def test_discard_leaves_a_locked_side_row_to_sweep(stage, table):
+    stage.select("enqueue('q')", "dead_letter_job(1)")
+    stage.conn.execute(f"delete from {table}; insert into {table} values ({JOB_ROWS[table]})")
+    left = f"count(*) from {table}"
+    stage.race(Race([], lock_all(table), "discard_dead(array[1])", 1, [], then={left: 1}))
+    assert stage.select(late("count(*) from sweep()"), left) == 0
+
+
+def test_replacement_skips_the_locked_row_of_a_suspect(stage):
+    put = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
+    stage.select(put, "release(job_id, token) from claim('q', 'w')")
+    stage.conn.execute(f"insert into suspect values ({JOB_ROWS['suspect']})")
+    stage.race(Race([], lock_all("suspect"), put, "replaced", [(1, "ready", 0, 1)]))
+
+
+def test_sweep_skips_a_locked_record_of_deferred_dependents(stage):
+    stage.conn.execute("insert into passed_over (queue_id, job_id) values (1, 1)")
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from passed_over"
+    stage.race(Race([], lock_all("passed_over"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0
