@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, ParamSpec
+from typing import Any, ParamSpec, TypeVar
 
 from django.utils import timezone
 
@@ -26,6 +26,7 @@ from ._registry import tasks
 __all__ = ["PgqBackend", "prepare"]
 
 P = ParamSpec("P")
+R = TypeVar("R")
 
 _MAX_ID = 2**63 - 1
 
@@ -49,13 +50,13 @@ class PgqBackend(ConfiguredBackend):
         register(task, self)
 
     def enqueue(
-        self, task: base.Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
-    ) -> base.TaskResult[..., Any]:
+        self, task: base.Task[P, R], args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> base.TaskResult[P, R]:
         """Add a job that calls the task."""
         self.validate_task(task)
         args, kwargs = as_json(args), as_json(kwargs)
         job = register(task, self).using(**job_options(task, self)).enqueue(*args, **kwargs)
-        result: base.TaskResult[..., Any] = base.TaskResult(
+        result = base.TaskResult(
             task=task,
             id=str(job.job_id),
             status=base.TaskResultStatus.READY,

@@ -4,6 +4,7 @@ import sys
 from datetime import UTC, datetime, timedelta
 from importlib import import_module, reload
 from pathlib import Path
+from unittest.mock import patch
 
 import django
 import pytest
@@ -13,7 +14,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import connection, transaction
 from django.test import override_settings
 
-from pgq_sql import InvalidJson, JobFailed
+from pgq_sql import InvalidJson, JobFailed, NotAllowed
 from pgq_sql.django import client, tasks
 from pgq_sql.django._backend._api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from pgq_sql.django.backend import PgqBackend, prepare
@@ -28,7 +29,7 @@ LATER = datetime(2200, 1, 1, tzinfo=UTC)
 @pytest.fixture(autouse=True)
 def _queues():
     client.create_queue("letters")
-    client.create_queue("default", max_attempts=3)
+    client.create_queue("default", max_attempts=3, retry_delay=timedelta(0))
     client.create_queue("mail", dead_letter_queue="letters")
     yield
     for queue in ("default", "mail", "letters"):
@@ -70,7 +71,7 @@ def test_a_result_goes_from_ready_to_successful(sent):
 
     assert finished(result).return_value == 10
     assert result.worker_ids == [client.get_job(int(result.id)).worker]
-    assert result.enqueued_at <= result.finished_at
+    assert result.enqueued_at <= result.started_at == result.last_attempted_at <= result.finished_at
     assert sent == ["enqueued READY", "started RUNNING", "finished SUCCESSFUL"]
 
 
@@ -83,6 +84,19 @@ def test_enqueue_joins_the_transaction():
     for result in results:
         with pytest.raises(TaskResultDoesNotExist):
             result.refresh()
+
+
+def test_a_role_that_cannot_observe_runs_tasks_but_reads_no_result():
+    result = shop.fail.using(backend="retrying").enqueue(until=2)
+    connection.close()
+    with patch.dict(connection.settings_dict, settings.WORKER):
+        with pytest.raises(NotAllowed, match="observer"):
+            result.refresh()
+        tasks.worker().run(until_idle=True)
+        connection.close()
+    result.refresh()
+    errors, workers = result.return_value
+    assert (errors, len(workers)) == (0, 2)
 
 
 def test_priority_and_deferral():
@@ -121,7 +135,7 @@ def test_an_exception_is_not_retried_by_default(queue, sent):
     assert (result.status, result.attempts, error.exception_class) == ("FAILED", 1, KeyError)
     assert error.traceback.startswith("Traceback (most recent call last):\n")
     assert error.traceback.endswith("KeyError: 'attempt 1'\n")
-    assert result.finished_at
+    assert result.started_at <= result.finished_at
     assert sent[1:] == ["started RUNNING", "finished FAILED"]
 
 
@@ -133,7 +147,14 @@ def test_an_alias_with_retry_retries_up_to_the_limit_of_the_queue(sent):
     assert shop.fail.get_result(result.id).backend == "retrying"
     assert sent[1:] == [*["started RUNNING"] * 3, "finished SUCCESSFUL"]
 
-    result = finished(retrying.enqueue())
+    assert result.started_at < result.last_attempted_at
+
+    result = retrying.enqueue()
+    drain(client, tasks, limit=1)
+    result.refresh()
+    assert (result.status, result.attempts, result.finished_at) == ("READY", 1, None)
+    assert result.last_attempted_at
+    finished(result)
     assert [one.traceback[-3] for one in result.errors] == ["1", "2", "3"]
     assert sent[-2:] == ["started RUNNING", "finished FAILED"]
 

@@ -76,7 +76,10 @@ def shop(project):
     return project
 
 
-def test_the_backend_follows_the_task_api(shop):
+def test_the_backend_follows_the_task_api(shop, as_role):
+    worker = as_role("worker").info
+    login = {"USER": worker.user, "PASSWORD": worker.password}
+    shop.write("settings.py", f"WORKER = {login}")
     shop.write("cases.py", Path(__file__).with_name("backend_cases.py").read_text("utf-8"))
     done = shop.python(
         *("-m", "pytest", "-q", "-p", "no:django", "-W", "error", "cases.py"),
@@ -86,18 +89,24 @@ def test_the_backend_follows_the_task_api(shop):
 
 
 def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
+    # The worker imports the URLconf, and with it a task outside a `tasks` module.
+    shop.write("settings.py", 'ROOT_URLCONF = "shop.urls"')
+    shop.write(
+        "shop/urls.py", "from .tasks import task\nurlpatterns = []\n@task\ndef f(): return 5"
+    )
     shop.write(
         "run.py",
         """
-        import django
-
-        django.setup()
-
         from datetime import timedelta
-        from pgq_sql.django import client, tasks
-        from shop.tasks import add, borrowed, crash_once, echo, fail, typed
+
+        import django
+        from django.core.management import call_command
 
         if __name__ == "__main__":
+            django.setup()
+            from pgq_sql.django import client, tasks
+            from shop.tasks import add, borrowed, crash_once, echo, fail, typed
+
             for queue in tasks.queues:
                 client.create_queue(queue, retry_delay=timedelta(0), keep_done=timedelta(days=1))
             results = [
@@ -107,18 +116,23 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
                 borrowed.using(backend="default").enqueue(),
                 fail.enqueue(),
             ]
-            job = typed.enqueue(7)
-            tasks.worker(processes=1).run(until_idle=True)
+            jobs = [
+                typed.enqueue(7),
+                client.enqueue("mail", {"args": [], "kwargs": {}}, headers={"task": "shop.urls.f"}),
+            ]
+            call_command("pgq", "worker", "--until-idle", "--processes=1")
             for one in results:
                 one.refresh()
-            print(*(one.return_value for one in results[:-1]), job.result())
+            print(*(one.return_value for one in results[:-1]))
+            print(*(client.get_result(one.job_id).result for one in jobs))
             for one in results[0], results[-1]:
                 print(one.status, one.attempts, *(e.exception_class.__name__ for e in one.errors))
         """,
     )
     done = shop.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
-    assert done.stdout.splitlines() == [
-        "recovered 3 hello borrowed 7",
+    assert done.stdout.splitlines()[-4:] == [
+        "recovered 3 hello borrowed",
+        "7 5",
         "SUCCESSFUL 2 ChildProcessError",
         "FAILED 1 KeyError",
     ]

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator
+from importlib import import_module
 from types import ModuleType
 from typing import Any
+
+from django.conf import settings
 
 from ...tasks import Task, current_job
 from ...worker import Consumer
@@ -53,7 +57,7 @@ def register(task: base.Task[..., Any], backend: ConfiguredBackend) -> Registere
 
 
 def find(name: str) -> Registered | None:
-    """Return the entry of a Django task. This imports nothing."""
+    """Return the entry of a Django task. The name is never imported."""
     if name not in tasks._tasks:
         FromSettings().register()
     found = tasks._tasks.get(name)
@@ -68,17 +72,25 @@ class FromSettings:
         return {queue for backend in configured().values() for queue in backend.queues}
 
     def register(self) -> None:
-        """Register the imported tasks of other backends, which `Task.using` can send here."""
-        backends = list(configured().values())
-        if len(backends) in (0, len(task_backends.settings)):
+        """Register the tasks that views import, and those that are defined for other backends."""
+        if not (backends := list(configured().values())):
             return
-        for module in sys.modules.copy().values():
-            # vars() and isinstance() would load lazy modules and objects.
-            if issubclass(type(module), ModuleType):
-                for one in object.__getattribute__(module, "__dict__").copy().values():
-                    is_task = issubclass(type(one), base.Task) and one.name != "<lambda>"
-                    if is_task and one.module_path not in tasks._tasks:
-                        register(one, backends[0])
+        # Django has no rule for where tasks are defined, but views import those that they enqueue.
+        if urls := getattr(settings, "ROOT_URLCONF", None):
+            import_module(urls)
+        # `Task.using` can send any task to these backends.
+        if len(backends) < len(task_backends.settings):
+            for task in _imported_tasks():
+                if task.name != "<lambda>" and task.module_path not in tasks._tasks:
+                    register(task, backends[0])
+
+
+def _imported_tasks() -> Iterator[base.Task[..., Any]]:
+    for module in sys.modules.copy().values():
+        # vars() and isinstance() would load lazy modules and objects.
+        if issubclass(type(module), ModuleType):
+            members = object.__getattribute__(module, "__dict__").copy().values()
+            yield from (one for one in members if issubclass(type(one), base.Task))
 
 
 tasks._backends = FromSettings()

@@ -26,7 +26,7 @@ STATUSES = {
 """The status for each state of a job. That of any other state is READY."""
 
 NO_EXCEPTION = f"{JobFailed.__module__}.{JobFailed.__qualname__}"
-"""The class that is reported for a failure without an exception, such as a crash."""
+"""The class that is reported for a failure without an exception, such as an expired lease."""
 
 _TRACEBACK = re.compile(
     r"^(  \+ Exception Group )?Traceback \(most recent call last\):$", re.MULTILINE
@@ -64,7 +64,8 @@ def read(client: Client, job_id: int) -> Snapshot | None:
     with requires("observer"):
         if job := client.get_job(job_id):
             errors = client.get_job_errors(job_id) if job.last_error is not None else ()
-            return snapshot_of(job, errors=errors)
+            started_at = client.get_started_at(job_id) if job.attempt else None
+            return snapshot_of(job, errors=errors, started_at=started_at)
         ended = client.get_result(job_id)
         if not (ended and ended.letter_id and (letter := client.get_job(ended.letter_id))):
             return None
@@ -87,14 +88,16 @@ def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.Task
     if job.state == "cancelled" or (status == Status.FAILED and not errors):
         text = f"the job is {job.state}" + (f": {job.reason}" if job.reason else "")
         errors.append(base.TaskError(exception_class_path=NO_EXCEPTION, traceback=text + "\n"))
-    started_at = project_time(job.started_at)
+    # Only a running or final attempt has a start time. For another, its end is the best estimate.
+    times = [one.failed_at for one in job.errors if one.attempt] + [job.started_at]
+    known = [time for time in times if time is not None]
     result: base.TaskResult[..., Any] = base.TaskResult(
         task=_as_enqueued(task, alias, job),
         id=str(job.job_id),
         status=status,
         enqueued_at=project_time(job.enqueued_at),
-        started_at=started_at,
-        last_attempted_at=started_at,
+        started_at=project_time(min(known, default=None)),
+        last_attempted_at=project_time(job.started_at or max(known, default=None)),
         finished_at=project_time(job.ended_at),
         backend=alias,
         errors=errors,
