@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from functools import cache
 from typing import Any
 
 from django.conf import settings
@@ -21,27 +22,47 @@ from ..tasks._registry import QUEUE_KEYWORDS
 from ..worker._internal import creation_order
 from . import _migrating, _queues, _settings
 from ._connections import client
+from ._discovery import discover
 
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
-    """Check `PGQ` and the database's engine, without a connection."""
+    """Check `PGQ`, the database's engine and the tasks, without a connection."""
     if faults := list(_setting_faults()):
         return [checks.Error(fault, id="pgq_sql.E001") for fault in faults]
     try:
         _settings.require_postgresql(connections[_settings.current().database])
     except ImproperlyConfigured as error:
         return [checks.Error(str(error), id="pgq_sql.E002")]
-    return []
+    return [] if _is_migrate() else list(_task_errors())
 
 
 def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
     """Check the schema and the queues, if the command names the app's database."""
-    # `migrate` runs the checks just before it corrects what they would report.
-    if not databases or sys.argv[1:2] == ["migrate"] or check_configuration():
+    if not databases or _is_migrate() or check_configuration():
         return []
     if (alias := _settings.current().database) not in databases:
         return []
     return list(_schema_warnings(connections[alias])) or list(_queue_warnings(connections[alias]))
+
+
+def _is_migrate() -> bool:
+    """`migrate` runs the checks just before it corrects the database, which tasks may need."""
+    return sys.argv[1:2] == ["migrate"]
+
+
+@cache  # A second import of a module that failed would register its first tasks again.
+def _task_errors() -> list[checks.CheckMessage]:
+    """Import the tasks. Django rejects one whose backend does not know its queue."""
+    try:
+        discover()
+    except Exception as error:
+        # The class cannot be imported in a project without Django's tasks.
+        if not type(error).__name__.startswith("InvalidTask"):
+            raise
+        hint = "The queue_name of a task must be in the QUEUES of its backend in TASKS."
+        hinted = hint if "Queue" in str(error) else None
+        return [checks.Error(f"a task is not valid: {error}", hint=hinted, id="pgq_sql.E003")]
+    return []
 
 
 def _setting_faults() -> Iterator[str]:

@@ -53,7 +53,7 @@ class Migration(migrations.Migration):
     def __init__(self, name: str, app_label: str) -> None:
         super().__init__(name, app_label)
         self.release = Release(name.partition("_")[0])
-        self.operations = [self.release]  # type: ignore[misc]
+        self.operations = [self.release]
 
 
 class Release(Operation):
@@ -72,9 +72,7 @@ class Release(Operation):
     def state_forwards(self, *_: Any, **__: Any) -> None:
         """Leave the state as it is, because the schema has no models."""
 
-    def database_forwards(  # type: ignore[override]
-        self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any
-    ) -> None:
+    def database_forwards(self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any) -> None:
         if not holds_schema(editor.connection.alias):
             return
         if editor.collect_sql:
@@ -82,9 +80,7 @@ class Release(Operation):
         else:
             upgrade(editor.connection, self.end or self.name)
 
-    def database_backwards(  # type: ignore[override]
-        self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any
-    ) -> None:
+    def database_backwards(self, _: str, editor: BaseDatabaseSchemaEditor, *__: Any) -> None:
         if not holds_schema(editor.connection.alias):
             return
         if editor.collect_sql:

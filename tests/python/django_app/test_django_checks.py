@@ -44,6 +44,33 @@ def test_wrong_settings_are_errors_that_need_no_connection(project):
         assert cause in message
 
 
+def test_a_task_whose_backend_does_not_know_its_queue_is_an_error(project):
+    project.write(
+        "settings.py", 'TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}'
+    )
+    project.write(
+        "shop/tasks.py",
+        """
+        import django
+        from pgq_sql.django import tasks
+
+        if django.VERSION < (6,):
+            from django_tasks import task
+        else:
+            from django.tasks import task
+
+        @tasks.task()
+        def first() -> None: ...
+
+        @task(queue_name="mial")
+        def send(): ...
+        """,
+    )
+    printed = project.manage("check", "--database", "default", status=1).stderr
+    assert "(pgq_sql.E003) a task is not valid: Queue 'mial'" in printed
+    assert "QUEUES of its backend" in printed
+
+
 def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
     project.write("settings.py", 'PGQ = {"SCHEMA": "jobs", "QUEUES": {"mail": {}}}')
     done = project.script("""

@@ -90,6 +90,16 @@ def test_several_steps_share_a_transaction_and_keep_the_jobs(new_project, connec
                 if action in ("apply_success", "unapply_success"):
                     print(release())
 
+        with _install.connect(_settings.conninfo()) as other, connection.cursor() as cursor:
+            other.execute("select from pgq_sql.all_jobs")
+            cursor.execute("set lock_timeout = '100ms'")
+            try:
+                call_command(Migrate(), verbosity=0)
+            except CommandError as error:
+                assert "could not lock" in str(error), error
+            cursor.execute("reset lock_timeout")
+        assert release() == "0001"
+
         call_command(Migrate(), verbosity=0)
         try:
             call_command(Migrate(), "pgq_sql", "zero", verbosity=0)
@@ -98,7 +108,8 @@ def test_several_steps_share_a_transaction_and_keep_the_jobs(new_project, connec
         call_command("migrate", check_unapplied=True, verbosity=0)
         call_command(Migrate(), "pgq_sql", "0001", verbosity=0)
     """)
-    assert done.stdout.split() == [NEWEST] * len(RELEASES) + ["0001"] * (len(RELEASES) - 1)
+    steps = len(RELEASES) - 1
+    assert done.stdout.split() == [NEWEST] * (steps + 1) + ["0001"] * steps
     assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (1,)
 
 
