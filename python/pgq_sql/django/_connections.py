@@ -64,14 +64,14 @@ class _FromSettings:
         return with_database(self._resolved(), database)
 
 
-class DjangoClient(_FromSettings, Client):  # type: ignore[misc]
+class DjangoClient(_FromSettings, Client):  # type: ignore[override]
     """The class of `client`."""
 
     def close(self) -> None:
         """Do nothing, because the client keeps no connection of its own."""
 
 
-class DjangoAsyncClient(_FromSettings, AsyncClient):  # type: ignore[misc]
+class DjangoAsyncClient(_FromSettings, AsyncClient):  # type: ignore[override]
     """The class of `async_client`."""
 
     async def close(self) -> None:
