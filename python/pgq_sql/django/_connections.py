@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
+from django.conf import settings
 from django.db import connections
 from django.utils.connection import ConnectionProxy
 
@@ -26,13 +28,13 @@ def connection() -> Any:
 class _FromSettings:
     """Replaces the state of a client with one that is derived from the settings at each use."""
 
-    def __init__(self, kind: type[Client | AsyncClient], name: str) -> None:
-        self._kind, self._name = kind, name
+    def __init__(self, kind: type[Client | AsyncClient]) -> None:
+        self._kind = kind
         self._cached: tuple[object, Any] = None, None
 
-    def __reduce__(self) -> str:
-        # A worker's child process imports the client by name.
-        return self._name
+    def __reduce__(self) -> tuple[object, ...]:
+        names = {alias: entry["NAME"] for alias, entry in connections.settings.items()}
+        return _in_child, (self._kind, names)
 
     def _resolved(self) -> Any:
         """Return an ordinary client for the current settings."""
@@ -78,5 +80,19 @@ class DjangoAsyncClient(_FromSettings, AsyncClient):  # type: ignore[override]
         """Do nothing, because the client keeps no connection of its own."""
 
 
-client: Client = DjangoClient(Client, "client")
-async_client: AsyncClient = DjangoAsyncClient(AsyncClient, "async_client")
+client: Client = DjangoClient(Client)
+async_client: AsyncClient = DjangoAsyncClient(AsyncClient)
+
+
+def _in_child(kind: type, names: Mapping[str, str]) -> Client | AsyncClient:
+    """Return the client in a worker's child process, and give the ORM the parent's databases.
+
+    The child has imported the settings again, so they do not name the test databases.
+    """
+    for alias, entry in connections.settings.items() if settings.configured else ():
+        if entry["NAME"] != (name := names.get(alias, entry["NAME"])):
+            # An app's start-up code may have connected.
+            connections[alias].close()
+            getattr(connections[alias], "close_pool", bool)()
+            entry["NAME"] = name
+    return client if kind is Client else async_client

@@ -5,6 +5,7 @@ from datetime import timedelta
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 DATABASES["default"]["OPTIONS"] = {"isolation_level": 3}  # REPEATABLE READ
+TEST_NAME, DATABASES["default"]["NAME"] = DATABASES["default"]["NAME"], "development"
 """
 
 TASKS = """
@@ -62,11 +63,15 @@ def standard():
 
 RUN = """
 import asyncio
+from django.conf import settings
 from django.db import connection
 from pgq_sql import JobFailed, ResultNotKept
 from pgq_sql.django import atomic_ack, client, tasks
 from pgq_sql.testing import drain
 from shop.tasks import block, coroutine, decorated, nested, standard
+
+# As the test runner does. A child process must follow.
+connection.settings_dict["NAME"] = settings.TEST_NAME
 
 def outcome(job):
     try:
