@@ -6,7 +6,6 @@ handlers and sys.path, and for variables that Python reads at startup.
 
 import json
 import sys
-from functools import partial
 from unittest.mock import patch
 
 import pytest
@@ -25,7 +24,7 @@ COMMAND = typer.main.get_command(_app.app)
 def pgq(dsn, *arguments, text=None, env=None, fails=False):
     """Run the entry point with `text` as stdin. It must succeed unless `fails` is set."""
     with (
-        patch.object(_app, "app", partial(COMMAND, arguments, "pgq")),
+        patch.object(_app, "app", lambda *_, **options: COMMAND(arguments, "pgq", **options)),
         CliRunner().isolation(text, {"PGQ_DSN": dsn, **(env or {})}) as (out, err, _),
     ):
         with pytest.raises(SystemExit) as exited:
