@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
@@ -56,8 +57,20 @@ _AsyncSQLAlchemy: TypeAlias = "SAAsyncConnection | AsyncSession | async_scoped_s
 _AsyncPsycopg: TypeAlias = "psycopg.AsyncConnection[Any] | psycopg.AsyncCursor[Any]"
 AsyncJoinable: TypeAlias = "_AsyncPsycopg | _AsyncSQLAlchemy | AsyncpgConnection"
 """The types that `AsyncClient` accepts as `conn=`. A call never commits or rolls back."""
-Current: TypeAlias = "Callable[[], Joinable | AsyncJoinable | None]"
+Current: TypeAlias = "Callable[[], Joinable | AsyncJoinable | Relay | None]"
 """Returns the default connection of a call, or None for one of the client's own."""
+
+
+class Relay(ABC):
+    """A transaction that both kinds of client can join. The test helpers provide it."""
+
+    @abstractmethod
+    def fetch(self, text: str, values: Texts) -> Sequence[Any]:
+        """Run a query and return its rows."""
+
+    @abstractmethod
+    async def async_fetch(self, text: str, values: Texts) -> Sequence[Any]:
+        """The asyncio version of `fetch`."""
 
 
 @dataclass(frozen=True)
@@ -96,7 +109,7 @@ def default_of(current: Current) -> Any:
 def async_default_of(current: Current) -> Any:
     """Return the default connection for an async call, or None."""
     conn = current()
-    return conn if conn is None or _is_async(conn) else _Bridged(conn)
+    return conn if conn is None or isinstance(conn, Relay) or _is_async(conn) else _Bridged(conn)
 
 
 def _is_async(conn: object) -> bool:
@@ -110,6 +123,8 @@ def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
         return conn
     if isinstance(conn, psycopg.Cursor):
         return conn.connection
+    if isinstance(conn, Relay):
+        return conn.fetch
     fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
     if fetch is None:
         raise TypeError(
@@ -125,6 +140,8 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
         return conn
     if isinstance(conn, psycopg.AsyncCursor):
         return conn.connection
+    if isinstance(conn, Relay):
+        return conn.async_fetch
     if isinstance(conn, _Bridged):
         return conn.fetch
     fetch = _from_async_sqlalchemy(conn) or _from_asyncpg(conn)

@@ -6,7 +6,8 @@ other connections or another codec.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, TypeVar, overload
 
 from .._db._caller_transaction import Current
@@ -36,6 +37,7 @@ __all__ = [
     "queue_transaction",
     "read_committed",
     "running_loop",
+    "running_on",
     "wait_hook",
     "with_database",
 ]
@@ -66,6 +68,17 @@ def joining(client: C, current: Current | None) -> C:
     also accepts a synchronous connection. The copies for workers and handlers have no `current`.
     """
     return with_database(client, client._database.joining(current))
+
+
+@contextmanager
+def running_on(client: Client | AsyncClient, current: Current) -> Iterator[None]:
+    """Like `joining`, but change the client itself, in every thread, until the block ends."""
+    database = client._database
+    previous, database.current = database.current, current
+    try:
+        yield
+    finally:
+        database.current = previous
 
 
 def for_handlers(client: C, limit: int, label: str | None = None) -> C:

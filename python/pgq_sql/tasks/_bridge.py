@@ -41,6 +41,13 @@ def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
 
 def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
     """Return the result of a coroutine, and cancel it if the job is lost."""
+    if _django.in_test.get():
+        from asgiref.sync import async_to_sync
+
+        async def awaited() -> object:
+            return await awaitable
+
+        return async_to_sync(awaited)()
     outcome: Future[object] = Future()
     started: Future[asyncio.Task[None]] = Future()
 
@@ -78,6 +85,10 @@ def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
 
 async def run_in_thread(function: Callable[[], object]) -> object:
     """Return the result of a function that runs in a new thread."""
+    if _django.in_test.get():
+        from asgiref.sync import sync_to_async
+
+        return await sync_to_async(function)()
     outcome: Future[object] = Future()
 
     def run() -> None:

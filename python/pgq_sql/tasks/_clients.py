@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any, TypeVar
 
 from .._db._caller_transaction import Current
 from .._db._json import round_trip
 from ..client import AsyncClient, Client
-from ..client._internal import database_of, for_handlers, joining, with_database
+from ..client._internal import database_of, for_handlers, joining, running_on, with_database
 from ..errors import InvalidState
 
 C = TypeVar("C", Client, AsyncClient)
@@ -78,6 +79,23 @@ class Clients:
             self._for_transactions.setdefault(database, created)
         found: C = self._for_transactions[database]
         return found
+
+    @contextmanager
+    def in_test(
+        self, current: Current, for_jobs: Callable[[Any], Any], keep_default: bool
+    ) -> Iterator[None]:
+        """Run calls on `current()`, and job transactions on the clients that `for_jobs` returns."""
+        previous = self.current, self._for_transactions
+        self.current, self._for_transactions = self.current if keep_default else None, {}
+        try:
+            with ExitStack() as stack:
+                for kind in ("sync", "async_"):
+                    with suppress(InvalidState):
+                        stack.enter_context(running_on(client := getattr(self, kind), current))
+                        self._for_transactions[database_of(client)] = for_jobs(client)
+                yield
+        finally:
+            self.current, self._for_transactions = previous
 
     def _get(self, kind: type[C]) -> C:
         for client in self._given:

@@ -76,7 +76,7 @@ class Tasks(TaskRegistry):
         self._application = application
         self._module: str = sys._getframe(1).f_globals.get("__name__", "__main__")
         self._queue_settings: dict[str, dict[str, Any]] = {}
-        self._clients = Clients(client, async_client, conn)
+        self._clients: Clients = Clients(client, async_client, conn)
         self._middleware = tuple(middleware)
         self._tasks: dict[str, AnyTask] = {}
         self._schedules: dict[str, Schedule] = {}

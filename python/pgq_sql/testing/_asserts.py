@@ -7,11 +7,14 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
+from .._db._caller_transaction import Current, Joinable
 from .._task_names import task_name
-from ..client import Client
-from ..client._internal import database_of
+from ..client import AsyncClient, Client
+from ..client._internal import database_of, joining
 from ..models import JobState, Unreadable
 from ..words import State
+from ._transactions import Transaction, find
+from ._uncommitted import invisible_jobs, open_producers, require_all_visible
 
 if TYPE_CHECKING:
     from ..tasks import Call, Task
@@ -56,6 +59,7 @@ def enqueued(
     payload: object = None,
     payload_has: object = None,
     state: State | None = None,
+    conn: Joinable | None = None,
 ) -> list[JobState]:
     """Return the matching jobs in id order: those in `state`, or by default all unfinished ones.
 
@@ -63,7 +67,11 @@ def enqueued(
     matches part of it, as in `list_jobs`. A filter that is None matches every job.
 
     `task` is a task or its name. `task.prepare(...)` also provides the default for `payload`.
+
+    With `conn`, the query runs in that transaction. The default is the default connection of the
+    task or the client. Jobs that another transaction has not committed are not returned.
     """
+    client = _in_transaction(client, task, conn)
     name, payload = _task_filter(task, payload)
     part = payload if payload_has is None else payload_has
     jobs = [
@@ -87,12 +95,17 @@ def assert_enqueued(
     payload_has: object = None,
     state: State | None = None,
     n: int | None = None,
+    conn: Joinable | None = None,
 ) -> list[JobState]:
     """Assert that at least one job matches, or exactly `n`, and return the matching jobs.
 
-    See `enqueued` for the filters.
+    With `n`, raises InvalidState if another transaction has uncommitted enqueues, because the count
+    could be wrong. See `enqueued` for the other arguments.
     """
     __tracebackhide__ = True
+    client = _in_transaction(client, task, conn)
+    if n is not None:
+        require_all_visible(client)
     jobs = enqueued(client, queue, task=task, payload=payload, payload_has=payload_has, state=state)
     if bool(jobs) if n is None else len(jobs) == n:
         return jobs
@@ -101,7 +114,7 @@ def assert_enqueued(
     wanted += f" for task {name}" if name else ""
     raise AssertionError(
         f"expected {wanted}, found {len(jobs) or 'none'}\n{_describe_jobs(client, jobs)}"
-    )
+    ) from (invisible_jobs(producers) if (producers := open_producers(client)) else None)
 
 
 def assert_not_enqueued(
@@ -112,12 +125,29 @@ def assert_not_enqueued(
     payload: object = None,
     payload_has: object = None,
     state: State | None = None,
+    conn: Joinable | None = None,
 ) -> None:
-    """Assert that no job matches. See `enqueued` for the filters."""
+    """Assert that no job matches. This is `assert_enqueued` with `n=0`."""
     __tracebackhide__ = True
+    client = _in_transaction(client, task, conn)
     assert_enqueued(
         client, queue, task=task, payload=payload, payload_has=payload_has, state=state, n=0
     )
+
+
+def default_connections(client: Client | AsyncClient, task: Any) -> list[Current | None]:
+    """Return the default connections of the task's registry and of the client."""
+    registry = getattr(getattr(task, "task", task), "_registry", None)
+    return [registry and registry._clients.current, database_of(client).current]
+
+
+def _in_transaction(client: Client, task: object, conn: object) -> Client:
+    """Return a client that runs in the test's transaction, or else on its own connections."""
+    if conn is None and (current := database_of(client).current) is not None:
+        conn = getattr(current, "__self__", None)
+        conn = conn if isinstance(conn, Transaction) else None  # a helper has already chosen
+    transaction = find(conn, default_connections(client, task))
+    return joining(client, transaction.current if transaction else None)
 
 
 def _task_filter(

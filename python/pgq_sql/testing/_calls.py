@@ -5,21 +5,27 @@ from __future__ import annotations
 import asyncio
 import inspect
 import math
+import threading
 import time
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
 from contextvars import Context
+from functools import partial
 
 from ..client._internal import running_loop, wait_hook
 from ..worker._internal import (
     HeldJob,
     StartContext,
+    _django,
     batch_of,
     call_async_handler,
     call_handler,
     current_call,
 )
 from ._inline import InlineWorker, Stalled
+from ._transactions import Transaction, run_in
 
 STALL_AFTER = 10.0
 """Seconds for which a wait goes on while no job runs, in case another worker takes its job."""
@@ -41,28 +47,51 @@ class Calls:
         self.polled_at: dict[int, float] = {}
         """The monotonic time at which each job's handler last polled for a result."""
         self._context = StartContext()
+        self._turns: defaultdict[Outer, threading.Lock] = defaultdict(threading.Lock)
+        self.in_django_test = bool(worker.transaction and worker.transaction.is_django)
 
     def run_next(self, outer: Outer = ()) -> bool:
         """Run one job in this thread, and return whether one was ready."""
+        with self._turn(outer) as taken:
+            return taken and self._run_next(outer)
+
+    async def async_run_next(self, outer: Outer = ()) -> bool:
+        """Like `run_next`, for a coroutine handler."""
+        with self._turn(outer) as taken:
+            return taken and await self._async_run_next(outer)
+
+    @contextmanager
+    def _turn(self, outer: Outer) -> Iterator[bool]:
+        """Yield whether a handler may start. The savepoints of a test's transaction must nest."""
+        if self.worker.transaction is None:
+            yield True
+        elif not (lock := self._turns[outer]).acquire(blocking=False):
+            yield False
+        else:
+            try:
+                yield True
+            finally:
+                lock.release()
+
+    def _run_next(self, outer: Outer) -> bool:
         if (job := self.worker.claim()) is None:
             return False
-        call, consumer = _Call(), self.worker.consumers[job.queue]
+        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
         (settlement,) = self._context_for(job, outer).run(
             call_handler, consumer, batch_of([job]), lambda: None, call.run
         )
         self.worker.finish(settlement, call.raised)
         return True
 
-    async def async_run_next(self, outer: Outer = ()) -> bool:
-        """Like `run_next`, for a coroutine handler."""
-        if (job := self.worker.claim()) is None:
+    async def _async_run_next(self, outer: Outer) -> bool:
+        if (job := await run_in(self.worker.transaction, self.worker.claim)) is None:
             return False
-        call, consumer = _Call(), self.worker.consumers[job.queue]
+        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
         calling = call_async_handler(
             consumer, batch_of([job]), lambda: None, lambda: False, call.run_async
         )
         (settlement,) = await asyncio.create_task(calling, context=self._context_for(job, outer))
-        self.worker.finish(settlement, call.raised)
+        await run_in(self.worker.transaction, partial(self.worker.finish, settlement, call.raised))
         return True
 
     def run_next_elsewhere(self, outer: Outer) -> Future[bool]:
@@ -78,6 +107,7 @@ class Calls:
     def _context_for(self, job: HeldJob, outer: Outer) -> Context:
         context = self._context.copy()
         context.run(current_call.set, job.key)
+        context.run(_django.in_test.set, self.in_django_test)
         context.run(wait_hook.set, RunOnWait(self, (*outer, job.job_id)))
         return context
 
@@ -105,8 +135,13 @@ class RunOnWait:
         if calls.loop is not None and calls.loop is running_loop():
             reason = "the wait blocks the handlers' event loop; await the asyncio version instead"
             return self._check_progress(job_id, has_timeout, False, reason)
-        if calls.loop is None and (len(outer) + 1) % MAX_DEPTH:
+        if calls.loop is None and (calls.in_django_test or (len(outer) + 1) % MAX_DEPTH):
             ran = calls.run_next(outer)
+        elif calls.in_django_test:
+            from asgiref.sync import async_to_sync
+
+            # This thread must go on serving the ORM calls of the handler.
+            ran = async_to_sync(calls.async_run_next)(outer)
         else:
             ran = calls.run_next_elsewhere(outer).result()
         return self._check_progress(job_id, has_timeout, ran)
@@ -117,9 +152,12 @@ class RunOnWait:
             return False
         if calls.loop is running_loop():
             ran = await calls.async_run_next(self._outer)
+        elif calls.loop is None and calls.in_django_test:
+            ran = await run_in(calls.worker.transaction, partial(calls.run_next, self._outer))
         else:
             ran = await asyncio.wrap_future(calls.run_next_elsewhere(self._outer))
-        return self._check_progress(job_id, has_timeout, ran)
+        check = partial(self._check_progress, job_id, has_timeout, ran)
+        return await run_in(calls.worker.transaction, check)
 
     def _check_progress(self, job_id: int, has_timeout: bool, ran: bool, reason: str = "") -> bool:
         """Return `ran`, or raise `Stalled` if nothing has run for too long."""
@@ -150,23 +188,43 @@ class RunOnWait:
 class _Call:
     """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
 
-    raised: BaseException | None = None
+    def __init__(self, transaction: Transaction | None) -> None:
+        self._transaction = transaction
+        self.raised: BaseException | None = None
 
     def run(self, handler: Callable[[object], object], work: object) -> object:
-        try:
-            return handler(work)
-        except BaseException as error:
-            self.raised = error
-            raise
+        with self._recording():
+            end = self._begin()
+            try:
+                with self._recording():
+                    return handler(work)
+            finally:
+                end()
 
     async def run_async(
         self, handler: Callable[[object], object], work: object, returned: Callable[[], None]
     ) -> object:
+        with self._recording():
+            end = await run_in(self._transaction, self._begin)
+            try:
+                with self._recording():
+                    result = handler(work)
+                    return await result if inspect.isawaitable(result) else result
+            finally:
+                returned()
+                await run_in(self._transaction, end)
+
+    def _begin(self) -> Callable[[], None]:
+        """Set the handler's savepoint, and return the function that ends it."""
+        if self._transaction is None:
+            return lambda: None
+        end = self._transaction.begin_handler()
+        return lambda: end(self.raised is not None)
+
+    @contextmanager
+    def _recording(self) -> Iterator[None]:
         try:
-            result = handler(work)
-            return await result if inspect.isawaitable(result) else result
+            yield
         except BaseException as error:
             self.raised = error
             raise
-        finally:
-            returned()

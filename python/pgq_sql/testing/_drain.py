@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, closing, contextmanager, nullcontext
+from contextlib import ExitStack, asynccontextmanager, closing, contextmanager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
+from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from ..client import AsyncClient, Client
-from ..client._internal import default_wait_hooks
+from ..client._internal import database_of, default_wait_hooks, running_on
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
 from ..worker._internal import TaskRegistry, containing_exits
 from ._calls import Calls, RunOnWait
 from ._inline import InlineWorker, Run
+from ._transactions import Transaction, async_find, find, for_jobs, run_in
+from ._uncommitted import require_all_visible
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -61,6 +65,7 @@ def drain(
     limit: int | None = None,
     with_scheduled: bool = False,
     reraise: bool = False,
+    conn: Joinable | None = None,
 ) -> Drained:
     """Run jobs until none is ready, including jobs that become ready in the meantime.
 
@@ -79,9 +84,13 @@ def drain(
     While a handler waits for another job's result, ready jobs run as in `drain_on_wait`.
 
     `handlers` may be a `Tasks` object, whose tasks enqueue through `client` during the drain.
+
+    With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
+    tasks until it ends. The default is their default connection, if that has an open transaction.
+    If no job is ready while another transaction has uncommitted enqueues, InvalidState is raised.
     """
-    with _calls(client, handlers, limit, with_scheduled, reraise) as calls:
-        while calls.run_next():
+    with _calls(client, handlers, limit, with_scheduled, reraise, conn) as calls:
+        while calls.run_next() or _found_late(calls.worker, limit):
             pass
         return Drained(tuple(calls.worker.runs))
 
@@ -93,13 +102,15 @@ async def async_drain(
     limit: int | None = None,
     with_scheduled: bool = False,
     reraise: bool = False,
+    conn: Joinable | AsyncJoinable | None = None,
 ) -> Drained:
     """Like `drain`, for coroutine handlers, which run one at a time in the current event loop.
 
     The database calls between handlers block the event loop.
     """
-    async with _async_calls(client, handlers, limit, with_scheduled, reraise) as calls:
-        while await calls.async_run_next():
+    async with _async_calls(client, handlers, limit, with_scheduled, reraise, conn) as calls:
+        found_late = partial(_found_late, calls.worker, limit)
+        while await calls.async_run_next() or await run_in(calls.worker.transaction, found_late):
             pass
         return Drained(tuple(calls.worker.runs))
 
@@ -111,6 +122,7 @@ def drain_on_wait(
     *,
     with_scheduled: bool = False,
     reraise: bool = False,
+    conn: Joinable | None = None,
 ) -> Iterator[list[Run]]:
     """Within the block, a wait for a result runs ready jobs until the awaited job has ended.
 
@@ -118,7 +130,7 @@ def drain_on_wait(
     list of the runs so far. A wait without a timeout raises `Stalled` after 10 seconds in which no
     job could run. See `drain` for the arguments.
     """
-    with _calls(client, handlers, None, with_scheduled, reraise) as calls, _on_every_wait(calls):
+    with _calls(client, handlers, None, with_scheduled, reraise, conn) as calls, _on_every_wait(calls):
         yield calls.worker.runs
 
 
@@ -129,11 +141,17 @@ async def async_drain_on_wait(
     *,
     with_scheduled: bool = False,
     reraise: bool = False,
+    conn: Joinable | AsyncJoinable | None = None,
 ) -> AsyncIterator[list[Run]]:
     """Like `drain_on_wait`, for coroutine handlers, which run in the current event loop."""
-    async with _async_calls(client, handlers, None, with_scheduled, reraise) as calls:
+    async with _async_calls(client, handlers, None, with_scheduled, reraise, conn) as calls:
         with _on_every_wait(calls):
             yield calls.worker.runs
+
+
+def _found_late(worker: InlineWorker, limit: int | None) -> bool:
+    """Return whether jobs have just been committed, if the drain has found none."""
+    return not worker.runs and limit != 0 and require_all_visible(worker.client)
 
 
 @contextmanager
@@ -155,26 +173,64 @@ def _bound(client: Client | AsyncClient, handlers: object, is_async: bool) -> It
         yield handlers._handlers(is_async)
 
 
+def _defaults(client: Client | AsyncClient, handlers: object) -> list[Current | None]:
+    """Return the default connections of the tasks and of the client."""
+    of_tasks = handlers._clients.current if isinstance(handlers, TaskRegistry) else None
+    return [of_tasks, database_of(client).current]
+
+
+@contextmanager
+def _redirected(
+    client: Client | AsyncClient, handlers: object, transaction: Transaction | None, given: bool
+) -> Iterator[None]:
+    """Run the calls of the client and the tasks in the transaction within the block."""
+    with ExitStack() as stack:
+        if transaction is not None:
+            if isinstance(handlers, TaskRegistry):
+                lend = partial(for_jobs, transaction)
+                stack.enter_context(handlers._clients.in_test(transaction.current, lend, not given))
+            stack.enter_context(running_on(client, transaction.current))
+        yield
+
+
 @contextmanager
 def _calls(
-    client: Client, handlers: object, limit: int | None, with_scheduled: bool, reraise: bool
+    client: Client,
+    handlers: object,
+    limit: int | None,
+    with_scheduled: bool,
+    reraise: bool,
+    conn: object,
 ) -> Iterator[Calls]:
     with _bound(client, handlers, is_async=False) as mapping:
         # This worker never runs. It validates the arguments and provides the label for the claims.
         worker = Worker(client, mapping)
-        with closing(InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
+        transaction = find(conn, _defaults(client, handlers))
+        inline = InlineWorker(worker, client, limit, with_scheduled, reraise, transaction)
+        with closing(inline), _redirected(client, handlers, transaction, conn is not None):
             yield Calls(inline, None)
 
 
 @asynccontextmanager
 async def _async_calls(
-    client: AsyncClient, handlers: object, limit: int | None, with_scheduled: bool, reraise: bool
+    client: AsyncClient,
+    handlers: object,
+    limit: int | None,
+    with_scheduled: bool,
+    reraise: bool,
+    conn: object,
 ) -> AsyncIterator[Calls]:
     loop = asyncio.get_running_loop()
     with _bound(client, handlers, is_async=True) as mapping, containing_exits(loop):
         worker = AsyncWorker(client, mapping)
+        transaction = await async_find(conn, _defaults(client, handlers))
         with worker._client:
-            # Connect while the event loop is free to run the callbacks of a pool.
-            await asyncio.to_thread(worker._client.check)
-            with closing(InlineWorker(worker, client, limit, with_scheduled, reraise)) as inline:
+            if transaction is None:
+                # Connect while the event loop is free to run the callbacks of a pool.
+                await asyncio.to_thread(worker._client.check)
+            inline = await run_in(
+                transaction,
+                partial(InlineWorker, worker, client, limit, with_scheduled, reraise, transaction),
+            )
+            with closing(inline), _redirected(client, handlers, transaction, conn is not None):
                 yield Calls(inline, loop)

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..client import AsyncClient, Client
+from ..client._internal import joining
 from ..errors import QueueNotFound
 from ..models import Job
 from ..worker import (
@@ -37,6 +38,8 @@ from ..worker._internal import (
     outcome,
 )
 from ._asserts import every_job
+from ._joined_round_trip import JoinedRoundTrip
+from ._transactions import Transaction, for_jobs
 
 log = logging.getLogger("pgq_sql.testing")
 
@@ -82,6 +85,7 @@ class InlineWorker:
         limit: int | None,
         with_scheduled: bool,
         reraise: bool,
+        transaction: Transaction | None,
     ) -> None:
         if limit is not None and limit < 0:
             raise ValueError(f"limit must be at least 0, not {limit}")
@@ -93,14 +97,21 @@ class InlineWorker:
         self._limit = limit
         self.with_scheduled = with_scheduled
         self._reraise = reraise
-        self.client = worker._client
+        self.transaction = transaction
+        """The test's transaction, if the jobs run in it."""
+        self.client = joining(worker._client, transaction.current if transaction else None)
         self.consumers: Mapping[str, AnyConsumer] = worker._consumers
         self._watchdog = Watchdog()
         timings = worker._options.timings
         call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
-        make_job = job_factory(transactions, call_timeout)
         access = DatabaseAccess(self.client, call_timeout, timings, log)
-        self._round_trip = RoundTrip(access, worker.worker, make_job)
+        self._round_trip: RoundTrip | JoinedRoundTrip
+        if transaction is None:
+            make_job = job_factory(joining(transactions, None), call_timeout)
+            self._round_trip = RoundTrip(access, worker.worker, make_job)
+        else:
+            make_job = job_factory(for_jobs(transaction, transactions), call_timeout)
+            self._round_trip = JoinedRoundTrip(self.client, worker.worker, make_job)
         try:
             self._round_trip.check(self.consumers)
         except BaseException:
@@ -124,7 +135,7 @@ class InlineWorker:
                     continue
                 return None
             (job,) = request.jobs
-            self._leases.add([job], sent_at)
+            self._leases.add([job], sent_at, renew=self.transaction is None)
             if self._limit is None and started == MAX_RUNS:
                 self._settle(Settlement(job, "release"))
                 raise Runaway(

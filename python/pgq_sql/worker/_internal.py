@@ -15,7 +15,7 @@ from ._database._access import DatabaseAccess
 from ._database._leases import Leases
 from ._database._listener import PROBE_CHANNEL
 from ._database._new_queues import creation_order, may_not_create, with_create_hint
-from ._database._protocols import ClaimRequest
+from ._database._protocols import ClaimProtocol, ClaimRequest, CombinedCall, SeparateCalls
 from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
 from ._handlers import _django
@@ -24,10 +24,11 @@ from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._handlers._django_setup import SETTINGS_VARIABLE, django_is_ready, import_application
 from ._handlers._framework_ack import FrameworkAck, result_encoder
-from ._handlers._held_job import ACK_COMMITTED, HeldJob
+from ._handlers._held_job import ACK_COMMITTED, HeldJob, ids_and_tokens
 from ._handlers._invoke import call_async_handler, call_handler, current_work
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
+from ._handlers._progress import sending_text
 from ._handlers._settlements import Settlement, outcome
 from ._handlers._traceback import is_library
 from ._options import Options, TaskDeclarations
@@ -49,6 +50,8 @@ from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
 
 class TaskRegistry(ABC):
     """The base class of `Tasks`, which callers can accept without importing pydantic."""
+
+    _clients: Any
 
     @abstractmethod
     def bind(self, client: Client | AsyncClient) -> AbstractContextManager[None]:

@@ -86,11 +86,15 @@ class Leases:
         self._thread = new_thread(self._run, "pgq-leases", access.watchdog.fail)
         self._thread.start()
 
-    def add(self, jobs: Iterable[HeldJob], sent_at: float) -> None:
-        """Start renewing the leases of jobs whose claim was sent at `sent_at`."""
+    def add(self, jobs: Iterable[HeldJob], sent_at: float, renew: bool = True) -> None:
+        """Start renewing, or only timing, the leases of jobs whose claim was sent at `sent_at`."""
         leases = {
             id(job): Lease(
-                job, (job.lease_until - job.observed_at).total_seconds(), sent_at, job.lease_until
+                job,
+                (job.lease_until - job.observed_at).total_seconds(),
+                sent_at,
+                job.lease_until,
+                final=not renew,
             )
             for job in jobs
         }

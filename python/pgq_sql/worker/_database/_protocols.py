@@ -224,8 +224,8 @@ def _settle(call: Call, verb: str, group: Sequence[Settlement], acked: str = "ac
 
 def _json_bytes(cursor: psycopg.Cursor[Row], first_row: int = 0) -> int:
     """Return the size of the payloads and headers in the result of a claim."""
-    result = cursor.pgresult
-    assert result is not None
+    if (result := cursor.pgresult) is None:
+        return 0  # a test's transaction, which may use another driver
     # A connection that does not use UTF-8 receives each row as a single value.
     columns = [i for i in range(result.nfields) if result.fname(i) in (b"payload", b"headers")]
     value, rows = result.get_value, range(first_row, result.ntuples)

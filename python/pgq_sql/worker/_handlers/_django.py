@@ -11,9 +11,13 @@ import inspect
 import sys
 from collections.abc import Callable
 from contextlib import AsyncExitStack
+from contextvars import ContextVar
 from typing import Any
 
 from .._runtime._log import log
+
+in_test = ContextVar("pgq_sql.django_test", default=False)
+"""Whether the handler's ORM calls must run in the thread that has a test's open transaction."""
 
 
 def call(function: Callable[..., Any], *arguments: object) -> Any:

@@ -1,0 +1,49 @@
+"""A test's transaction on a connection of Django."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from asgiref.sync import sync_to_async
+from django.test import TestCase
+
+from ._base import EndHandler, T, Transaction
+
+
+class DjangoTransaction(Transaction):
+    """Uses the driver's connection, which any thread may use and `assertNumQueries` ignores."""
+
+    is_django = True
+
+    def __init__(self, wrapper: Any) -> None:
+        wrapper.ensure_connection()
+        super().__init__(wrapper.connection)
+        self._wrapper = wrapper
+
+    async def run(self, function: Callable[[], T]) -> T:
+        return await sync_to_async(function)()
+
+    def begin_handler(self) -> EndHandler:
+        release, earlier = super().begin_handler(), len(self._wrapper.run_on_commit)
+        capture = TestCase.captureOnCommitCallbacks(using=self._wrapper.alias, execute=True)
+        capture.__enter__()
+
+        def end(raised: bool) -> None:
+            try:
+                if self._has_failed():
+                    del self._wrapper.run_on_commit[earlier:]
+                # In a worker, the handler's transactions would have committed by now.
+                capture.__exit__(None, None, None)
+            finally:
+                del self._wrapper.run_on_commit[earlier:]
+                release(raised)
+
+        return end
+
+    def _has_failed(self) -> bool:
+        return self._wrapper.needs_rollback or super()._has_failed()
+
+    def _roll_back_to(self, name: str) -> None:
+        super()._roll_back_to(name)
+        self._wrapper.needs_rollback = False

@@ -1,0 +1,120 @@
+"""A test's transaction on a connection or session of SQLAlchemy.
+
+A handler may commit or roll back a session, which ends that session's savepoint and all later ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from sqlalchemy import Connection
+from sqlalchemy.exc import UnboundExecutionError
+from sqlalchemy.orm import Session
+
+from ..._db._records import Texts
+from ._base import AsyncTransaction, EndHandler, T, Transaction
+
+
+def outer_connection(session: Session) -> Connection | None:
+    """Return the connection whose transaction the session joins, as in a rollback after a test."""
+    with suppress(UnboundExecutionError):
+        if isinstance(bind := session.get_bind(), Connection) and bind.in_transaction():
+            return bind
+    return None
+
+
+class ConnectionTransaction(Transaction):
+    """The transaction of a Connection."""
+
+    def driver_connection(self) -> object:
+        return self._connection().connection.driver_connection
+
+    def execute(self, statement: str) -> None:
+        self._connection().exec_driver_sql(statement).close()
+
+    def begin_handler(self) -> EndHandler:
+        before, name = self.conn.get_nested_transaction(), self._savepoint()
+
+        def end(_raised: bool) -> None:
+            failed, current = self._has_failed(), self.conn.get_nested_transaction()
+            if current is before:
+                if failed:
+                    self._roll_back_to(name)
+                self.execute(f"release savepoint {name}")
+            elif failed and current is not None:
+                current.rollback()
+
+        return end
+
+    def _connection(self) -> Connection:
+        return self.conn.connection() if isinstance(self.conn, Session) else self.conn
+
+
+class SessionTransaction(ConnectionTransaction):
+    """The transaction of a Session. What a failed handler has not committed is rolled back."""
+
+    def __init__(self, session: Session) -> None:
+        # Statements on the outer connection survive a later rollback of the session.
+        super().__init__(outer_connection(session) or session)
+        self._session = session
+
+    def begin_handler(self) -> EndHandler:
+        session, nested = self._session, None
+        if (
+            self.conn is not session
+            and session.join_transaction_mode == "create_savepoint"
+            and not session.in_nested_transaction()
+        ):
+            # This only releases a savepoint. A rollback by the handler must not undo the claim.
+            session.commit()
+        else:
+            nested = session.begin_nested()
+        session.connection()  # sends SAVEPOINT
+
+        def end(raised: bool) -> None:
+            failed = not session.is_active or self._has_failed()
+            if nested is not None and session.get_nested_transaction() is not nested:
+                if failed:
+                    session.rollback()
+                return
+            work = nested or session
+            try:
+                if not (raised or failed):
+                    return work.commit()
+            except BaseException:
+                work.rollback()
+                raise
+            work.rollback()
+
+        return end
+
+
+class AsyncSqlAlchemyTransaction(AsyncTransaction):
+    """Uses the synchronous object behind an AsyncConnection or AsyncSession."""
+
+    def __init__(self, conn: Any) -> None:
+        super().__init__(conn)
+        self._sync = (
+            SessionTransaction(conn.sync_session)
+            if hasattr(conn, "sync_session")
+            else ConnectionTransaction(conn.sync_connection)
+        )
+
+    def driver_connection(self) -> object:
+        return self._driver
+
+    def fetch(self, text: str, values: Texts) -> Sequence[Any]:
+        return self._run_sync(partial(self._sync.fetch, text, values))
+
+    def begin_handler(self) -> EndHandler:
+        # The handler asks for this in the event loop, where `_run_sync` cannot wait.
+        self._driver = self._run_sync(self._sync.driver_connection)
+        end = self._run_sync(self._sync.begin_handler)
+        return lambda raised: self._run_sync(partial(end, raised))
+
+    def _run_sync(self, function: Callable[[], T]) -> T:
+        result: T = self._in_loop(partial(self.conn.run_sync, lambda _: function()))
+        return result
