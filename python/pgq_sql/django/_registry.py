@@ -14,6 +14,7 @@ from ..worker import Worker
 from . import _settings
 from ._connections import async_client, client
 from ._discovery import discover
+from ._test_isolation import autocommit_connection
 
 
 class Backends(Protocol):
@@ -70,3 +71,4 @@ class DjangoTasks(Tasks):
 
 
 tasks = DjangoTasks()
+tasks._clients.autocommit = autocommit_connection

@@ -232,7 +232,8 @@ class Task(Generic[P, R, T]):
         return TaskJob(self, job_id, "existing")
 
     def _producer(self, client: C) -> C:
-        return joining(client, None) if self._autocommit else self._registry._clients.joined(client)
+        clients = self._registry._clients
+        return joining(client, clients.autocommit) if self._autocommit else clients.joined(client)
 
     def _options(self) -> dict[str, Any]:
         return merged(self._defaults, self._overrides)

@@ -17,7 +17,6 @@ class DjangoTransaction(Transaction):
     is_django = True
 
     def __init__(self, wrapper: Any) -> None:
-        wrapper.ensure_connection()
         super().__init__(wrapper.connection)
         self._wrapper = wrapper
 

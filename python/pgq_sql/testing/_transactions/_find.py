@@ -32,6 +32,7 @@ def find(conn: object, defaults: Sequence[Default]) -> Transaction | None:
     if _is_django(conn):
         from ._django import DjangoTransaction
 
+        conn.cursor().close()  # raises in a test that may not use the database
         return None if conn.get_autocommit() else DjangoTransaction(conn)
     if not _is_sqlalchemy(conn):
         return Transaction(conn) if _is_open(conn) or (given and not conn.autocommit) else None

@@ -1,0 +1,72 @@
+"""The helpers of `pgq_sql.testing` for the project's client and tasks.
+
+    class SignupTests(TestCase):
+        def test_welcome(self):
+            self.client.post("/signup/", {"name": "ada"})
+            assert_enqueued(task=send_welcome, n=1)
+            self.assertEqual(drain().acked, 1)
+
+They take the same keywords, and work in the test's transaction if it has one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Concatenate, ParamSpec, TypeVar
+
+from asgiref.sync import sync_to_async
+
+from .. import testing
+from ..client import Client
+from ..tasks import Tasks
+from . import async_client, client, tasks
+from ._discovery import discover
+
+__all__ = [
+    "assert_enqueued",
+    "assert_not_enqueued",
+    "async_assert_enqueued",
+    "async_assert_not_enqueued",
+    "async_drain",
+    "async_drain_on_wait",
+    "async_enqueued",
+    "drain",
+    "drain_on_wait",
+    "enqueued",
+]
+
+C = TypeVar("C")
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def _with_client(helper: Callable[Concatenate[Client, P], T]) -> Callable[P, T]:
+    def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        __tracebackhide__ = True
+        return helper(client, *args, **kwargs)
+
+    call.__doc__ = helper.__doc__
+    return call
+
+
+def _with_tasks(helper: Callable[Concatenate[C, Tasks, P], T], through: C) -> Callable[P, T]:
+    def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        __tracebackhide__ = True
+        discover()
+        return helper(through, tasks, *args, **kwargs)
+
+    call.__doc__ = helper.__doc__
+    return call
+
+
+enqueued = _with_client(testing.enqueued)
+assert_enqueued = _with_client(testing.assert_enqueued)
+assert_not_enqueued = _with_client(testing.assert_not_enqueued)
+drain = _with_tasks(testing.drain, client)
+drain_on_wait = _with_tasks(testing.drain_on_wait, client)
+
+async_enqueued = sync_to_async(enqueued)
+async_assert_enqueued = sync_to_async(assert_enqueued)
+async_assert_not_enqueued = sync_to_async(assert_not_enqueued)
+async_drain = _with_tasks(testing.async_drain, async_client)
+async_drain_on_wait = _with_tasks(testing.async_drain_on_wait, async_client)
