@@ -6,6 +6,8 @@ from pgq_sql import Client
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict
 
+from support.django_project import Project
+
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 """
@@ -155,8 +157,9 @@ PYTEST = "-m", "pytest", "-q", "--ds=settings", "--tb=short", "shop/test_functio
 
 
 @pytest.fixture
-def shop(project):
-    """A project with tests. They must not change its development database."""
+def shop(tmp_path, server, database):
+    """A project whose role may create databases. Its tests must not change its own database."""
+    project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
     project.write("settings.py", SETTINGS)
     files = {"models": MODELS, "tasks": TASKS, "tests": TESTS, "test_functions": FUNCTIONS}
     for name, text in files.items():
