@@ -130,7 +130,10 @@ def drain_on_wait(
     list of the runs so far. A wait without a timeout raises `Stalled` after 10 seconds in which no
     job could run. See `drain` for the arguments.
     """
-    with _calls(client, handlers, None, with_scheduled, reraise, conn) as calls, _on_every_wait(calls):
+    with (
+        _calls(client, handlers, None, with_scheduled, reraise, conn) as calls,
+        _on_every_wait(calls),
+    ):
         yield calls.worker.runs
 
 

@@ -2,10 +2,10 @@
 
 import psycopg
 import pytest
-from pgq_sql import Client
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict
 
+from pgq_sql import Client
 from support.django_project import Project
 
 SETTINGS = """

@@ -7,6 +7,10 @@ from datetime import timedelta
 import psycopg
 import pytest
 import sqlalchemy as sa
+from psycopg.conninfo import conninfo_to_dict
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+
 from pgq_sql import AsyncClient, Client, InvalidState
 from pgq_sql.tasks import Tasks, async_current_job
 from pgq_sql.testing import (
@@ -22,9 +26,6 @@ from pgq_sql.testing import (
     drain_on_wait,
     enqueued,
 )
-from psycopg.conninfo import conninfo_to_dict
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import Session
 
 KEEP = timedelta(minutes=5)
 NOTES = sa.text("select n from notes order by n")
@@ -87,7 +88,7 @@ def test_groups_and_dependencies_advance_within_one_transaction(client, conn):
     for _ in range(3):
         ids = [client.enqueue("q", n, group_key="g", conn=conn).job_id for n in range(5)]
         client.enqueue("q", 5, depends_on=ids, conn=conn)
-        runs = drain(client, {"q": lambda job: None}, conn=conn).runs
+        runs = drain(client, {"q": lambda _: None}, conn=conn).runs
         assert [run.job.payload for run in runs] == list(range(6))
         conn.execute("select pg_sleep(0.11)")  # the watermark may pass the next time bucket
         client.sweep(conn=conn)
@@ -286,4 +287,4 @@ class TestAnotherTransaction:
         monkeypatch.setattr(_uncommitted, "GRACE", 60)
         monkeypatch.setattr(_uncommitted.time, "sleep", lambda _: conn.commit())
         client.enqueue("q", 1, conn=conn)
-        assert drain(client, {"q": lambda job: None}).acked == 1
+        assert drain(client, {"q": lambda _: None}).acked == 1

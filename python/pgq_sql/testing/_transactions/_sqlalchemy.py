@@ -82,12 +82,10 @@ class SessionTransaction(ConnectionTransaction):
                 return
             work = nested or session
             try:
-                if not (raised or failed):
-                    return work.commit()
+                (work.rollback if raised or failed else work.commit)()
             except BaseException:
                 work.rollback()
                 raise
-            work.rollback()
 
         return end
 
