@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
-from contextvars import Context
+from contextvars import Context, copy_context
 from functools import partial
 
 from ..client._internal import running_loop, wait_hook
@@ -108,6 +108,11 @@ class Calls:
         context = self._context.copy()
         context.run(current_call.set, job.key)
         context.run(_django.in_test.set, self.in_django_test)
+        if self.in_django_test:
+            # These lead to the test's thread, which a waiting handler may now be occupying.
+            for variable, value in copy_context().items():
+                if variable.name == "asgiref.local":
+                    context.run(variable.set, value)
         context.run(wait_hook.set, RunOnWait(self, (*outer, job.job_id)))
         return context
 

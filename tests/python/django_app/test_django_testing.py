@@ -9,6 +9,9 @@ from pgq_sql import Client
 from support.django_project import Project
 
 SETTINGS = """
+from datetime import timedelta
+
+PGQ = {"QUEUES": {"default": {"retry_delay": timedelta(hours=1), "retry_jitter": 0}}}
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 """
 
@@ -23,7 +26,7 @@ TASKS = """
 from datetime import timedelta
 
 from django.db import transaction
-from pgq_sql.django import tasks
+from pgq_sql.django import atomic_ack, tasks
 from pgq_sql.tasks import current_job
 
 from .models import Note
@@ -60,6 +63,7 @@ def write_with_ack(n: int) -> None:
         conn.execute("insert into shop_note (n) values (%s)", [n])
 
 @task
+@atomic_ack
 def write_plain(n):
     Note.objects.create(n=n)
 

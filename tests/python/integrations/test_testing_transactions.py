@@ -28,6 +28,7 @@ from pgq_sql.testing import (
 )
 
 KEEP = timedelta(minutes=5)
+LATE_RETRY = {"retry_delay": KEEP, "retry_max_delay": KEEP, "retry_jitter": 0}
 NOTES = sa.text("select n from notes order by n")
 
 
@@ -46,7 +47,7 @@ def url(dsn, driver):
 def client(database):
     """A client with the queue `q`. Nothing that the test does may be committed."""
     with Client(database) as client, psycopg.connect(database, autocommit=True) as outside:
-        client.create_queue("q", max_attempts=2)
+        client.create_queue("q", max_attempts=2, **LATE_RETRY)
         outside.execute("create table notes (n int primary key)")
         yield client
         assert client.list_jobs() == []
@@ -221,7 +222,6 @@ def test_an_async_session(client, database, driver):
             async with AsyncSession(outer, join_transaction_mode="create_savepoint") as session:
                 await scenario(async_client, session)
 
-    client.alter_queue("q", retry_delay=KEEP, retry_max_delay=KEEP)
     asyncio.run(main())
 
 
