@@ -11,7 +11,7 @@ from support.django_project import Project
 SETTINGS = """
 from datetime import timedelta
 
-PGQ = {"QUEUES": {"default": {"retry_delay": timedelta(hours=1), "retry_jitter": 0}}}
+PGQ = {"QUEUES": {"default": {"retry_delay": timedelta(hours=1), "retry_jitter": (1, 1)}}}
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 """
 

@@ -28,7 +28,7 @@ from pgq_sql.testing import (
 )
 
 KEEP = timedelta(minutes=5)
-LATE_RETRY = {"retry_delay": KEEP, "retry_max_delay": KEEP, "retry_jitter": 0}
+LATE_RETRY = {"retry_delay": KEEP, "retry_max_delay": KEEP, "retry_jitter": (1, 1)}
 NOTES = sa.text("select n from notes order by n")
 
 
