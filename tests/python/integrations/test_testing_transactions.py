@@ -3,6 +3,7 @@
 import asyncio
 from contextlib import closing
 from datetime import timedelta
+from types import SimpleNamespace
 
 import psycopg
 import pytest
@@ -285,6 +286,7 @@ class TestAnotherTransaction:
 
     def test_a_drain_runs_what_it_commits_during_the_check(self, client, conn, monkeypatch):
         monkeypatch.setattr(_uncommitted, "GRACE", 60)
-        monkeypatch.setattr(_uncommitted.time, "sleep", lambda _: conn.commit())
+        clock = SimpleNamespace(monotonic=lambda: 0, sleep=lambda _: conn.commit())
+        monkeypatch.setattr(_uncommitted, "time", clock)
         client.enqueue("q", 1, conn=conn)
         assert drain(client, {"q": lambda _: None}).acked == 1
