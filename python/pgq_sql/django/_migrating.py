@@ -42,7 +42,8 @@ begin
     raise exception 'removing schema % would delete the jobs of these queues: %',
       quote_ident(current_schema()), holding
       using errcode = 'object_in_use',
-        hint = 'To delete them, first run: manage.py pgq migrate --downgrade --to base';
+        hint = format('To delete them, first run without manage.py: pgq migrate --downgrade '
+          '--to base --schema %L --dsn DSN', current_schema());
   end if;
 end $$;"""
 

@@ -107,10 +107,16 @@ def test_several_steps_share_a_transaction_and_keep_the_jobs(new_project, connec
             assert "would delete the jobs of these queues: q. To delete" in str(error), error
         call_command("migrate", check_unapplied=True, verbosity=0)
         call_command(Migrate(), "pgq_sql", "0001", verbosity=0)
+        with connection.cursor() as cursor:
+            cursor.execute("select count(*) from pgq_sql.jobs")
+            assert cursor.fetchone() == (1,)
+
+        _install.migrate(_settings.conninfo(), to="base", downgrade=True)
+        call_command("migrate", "pgq_sql", "zero", verbosity=0)
     """)
     steps = len(RELEASES) - 1
     assert done.stdout.split() == [NEWEST] * (steps + 1) + ["0001"] * steps
-    assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (1,)
+    assert catalog.read(conn) == {}
 
 
 def test_another_app_can_use_the_schema_until_its_migration_is_reversed(project, conn):
