@@ -86,6 +86,13 @@ def test_enqueue_joins_the_transaction():
             result.refresh()
 
 
+def test_a_drain_runs_a_coroutine_in_the_transaction_of_a_test():
+    with transaction.atomic():
+        assert finished(shop.echo.enqueue(1)).return_value == 1
+        assert finished(shop.fail.enqueue(until=1)).return_value[0] == 0
+        transaction.set_rollback(True)
+
+
 def test_a_role_that_cannot_observe_runs_tasks_but_reads_no_result():
     result = shop.fail.using(backend="retrying").enqueue(until=2)
     connection.close()

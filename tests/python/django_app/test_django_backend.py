@@ -7,6 +7,7 @@ import pytest
 SETTINGS = """
 from datetime import timedelta
 
+PGQ = {"QUEUES": {"default": {"retry_delay": timedelta(0), "keep_done": timedelta(days=1)}}}
 PGQ_BACKEND = "pgq_sql.django.backend.PgqBackend"
 API = "django.tasks" if django.VERSION >= (6,) else "django_tasks"
 TASKS = {
@@ -97,18 +98,15 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
     shop.write(
         "run.py",
         """
-        from datetime import timedelta
-
         import django
         from django.core.management import call_command
 
         if __name__ == "__main__":
             django.setup()
-            from pgq_sql.django import client, tasks
+            from pgq_sql.django import client
             from shop.tasks import add, borrowed, crash_once, echo, fail, typed
 
-            for queue in tasks.queues:
-                client.create_queue(queue, retry_delay=timedelta(0), keep_done=timedelta(days=1))
+            call_command("migrate")
             results = [
                 crash_once.enqueue(),
                 add.using(queue_name="mail").enqueue(1, 2),
@@ -116,9 +114,10 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
                 borrowed.using(backend="default").enqueue(),
                 fail.enqueue(),
             ]
+            empty = {"args": [], "kwargs": {}}
             jobs = [
                 typed.enqueue(7),
-                client.enqueue("mail", {"args": [], "kwargs": {}}, headers={"task": "shop.urls.f"}),
+                client.enqueue("default", empty, headers={"task": "shop.urls.f"}),
             ]
             call_command("pgq", "worker", "--until-idle", "--processes=1")
             for one in results:
