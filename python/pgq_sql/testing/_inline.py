@@ -130,9 +130,12 @@ class InlineWorker:
         while (started := len(self.runs) + len(self.running)) != self._limit:
             sent_at = time.monotonic()
             request = self._claim_ready()
-            if request is None:
-                if self.with_scheduled and self._promote():
+            if request is None and self.with_scheduled:
+                if self._promote():
                     continue
+                # A job that has become due since the claim is no longer listed as scheduled.
+                request = self._claim_ready()
+            if request is None:
                 return None
             (job,) = request.jobs
             self._leases.add([job], sent_at, renew=self.transaction is None)
