@@ -89,7 +89,7 @@ class TestDrain:
 
         results = []
         for run in (drain, lambda *given: Worker(*given).run(until_idle=True)):
-            job_id = client.enqueue("q").job_id
+            job_id = client.enqueue("q", retry_delay=HOUR, retry_max_delay=HOUR).job_id
             report = run(client, {"q": handle})
             assert getattr(report, outcome) == 1
             job = client.get_job(job_id)
