@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(23);
+select plan(24);
 select setseed(0);
 
 create function pg_temp.later() returns void language sql as $$
@@ -94,6 +94,13 @@ insert into suspect values (0, 3, 4, _now(), 'old');
 select pg_temp.claimed('t', 'old');
 select is((select count(*) from suspect where holder = 'old'), 1::bigint,
   'a claim removes the rows of its worker''s ended jobs');
+
+select create_queue('u'), pg_temp.fill('u', 2);
+update job set last_error = 'lease expired' where payload in ('"u1"', '"u2"');
+insert into suspect select job_id, 1, 1, _now() from jobs where queue = 'u';
+select claim('u', 'slow', 1, '1 s');
+select pg_temp.at((_now() + '2 s')::text), pg_temp.skip_maintenance('u');
+select is(pg_temp.claimed('u', 'slow'), 1, 'an expired lease does not count towards the limit');
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(10);
+select plan(11);
 
 -- Puts the head and the tail of an idle lane on a job.
 create function pg_temp.mark(payload text) returns void language sql as $$
@@ -53,6 +53,11 @@ select create_queue('suspects'), pg_temp.put_group('suspect other', null, 'suspe
 insert into suspect values (pg_temp.id('suspect'), 1, 1, _now());
 select pg_temp.mark('suspect'), _postpone_suspects((_find_queue('suspects')).id, 1, 1);
 select is(state, 'scheduled', 'a suspect on the head is postponed') from get_job(pg_temp.id('suspect'));
+
+select create_queue('full'), pg_temp.put_group('holder parked', 'g', 'full'), pg_temp.take('full', 1);
+select pg_temp.mark('parked'), pg_temp.take('full', 1);
+select ok(_is_parked(turn), 'a job on the tail is parked behind the slot holder')
+from job where payload = '"parked"';
 
 select * from finish();
 rollback;

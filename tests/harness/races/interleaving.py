@@ -105,7 +105,8 @@ class Stage:
         else:
             conn = psycopg.connect(self._dsn, autocommit=True, application_name="interleaving")
             self._open.append(conn)
-        conn.execute("reset all; set search_path = pgq_sql")
+        # A step that waits for another session of its own test fails instead of hanging.
+        conn.execute("reset all; set search_path = pgq_sql; set statement_timeout = '30s'")
         conn.execute("select set_config('default_transaction_isolation', %s, false)", [isolation])
         if isinstance(step, Late):
             conn.execute("set test.ahead = '2 hours'")

@@ -3,8 +3,7 @@
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.injection import BLOCK, blocked_call
 
 PUT = """job_id from enqueue('q', options => '{"external_id": "e"}')"""
 CLAIM = "job_id from claim('q', 'w')"
@@ -39,19 +38,22 @@ def test_race(stage, race):
     stage.race(race)
 
 
-def test_one_producer_takes_over_the_id_of_a_deleted_job(stage):
+def test_one_producer_takes_over_the_id_of_a_deleted_job(conn, connect):
     """If the second producer did not wait, the first would delete its row and add another job."""
-    stage.select(*WITH_DLQ, PUT, CLAIM, "dead_letter(1, 1)", "job_id from pop('letters')")
-    first, second = stage.session(), stage.session()
-    with second.transaction():
-        # The row of the dead letter stops the first producer while it deletes the old rows.
-        second.execute("select from job_external_id where number = 2 for update")
-        call = Call(first, f"select {PUT}")
-        wait_for_lock(stage.conn, first.info.backend_pid)
-        second.execute("set local lock_timeout = '1ms'")
-        assert run_step(second, PUT) == "55P03"
-    assert call.end() == 3
-    assert stage.select(PUT) == 3
+    first = connect(options="-c search_path=pgq_sql")
+    conn.execute("set search_path = pgq_sql; select create_queue('q')")
+    for step in ENDED:
+        conn.execute(f"select {step}")
+    # A row trigger would run only after the delete has locked the row.
+    conn.execute(f"""
+        create function block() returns trigger language plpgsql
+        as $$ begin {BLOCK} return null; end $$;
+        create trigger block before delete on job_external_id execute function block()""")
+    with blocked_call(conn, first, f"select {PUT}") as call, conn.transaction(force_rollback=True):
+        conn.execute("set local lock_timeout = '1ms'")
+        assert run_step(conn, PUT) == "55P03"
+    assert call.end() == 2
+    assert run_step(conn, PUT) == 2
 
 
 def test_an_id_follows_a_job_that_dies_before_its_producer_commits(stage):
