@@ -3,12 +3,13 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(11);
+select plan(13);
 
 select create_queue('q'), create_queue('kept', keep_done => '1 day');
 select enqueue('q', '"a"'), pg_temp.take();
 select is(ack_and_keep(id, token + 1, '1 hour'), 'lost', 'a stale token is rejected') from job;
 select is(keep_done, null, 'and changes nothing') from job;
+select is_empty('table attempt_start', 'nor does it store a start');
 select throws_ok($$select ack_and_keep(id, token, '-1 s') from job$$, '22023', null,
   'a negative duration is rejected');
 select is(ack_and_keep(id, token, '1 hour', '7'), 'acked', 'the job is acked') from job;
@@ -28,6 +29,7 @@ select pg_temp.at(lease_until::text) from job where payload = '"e"';
 select is(ack_and_keep(id, token, '1 hour'), 'lost', 'an expired lease is rejected')
 from job where payload = '"e"';
 select is(keep_done, null, 'and keeps its retention') from job where payload = '"e"';
+select is_empty($$ select from attempt_start where job_id = pg_temp.id('e') $$, 'and stores no start');
 
 -- The ack may follow the change of keep_done by up to an hour, even if the lease was shorter.
 create function pg_temp.delay() returns trigger language plpgsql as $$

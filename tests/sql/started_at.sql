@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(30);
+select plan(36);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -79,6 +79,8 @@ select count(*) from import_jobs(array(
   select replace(line, '"source"', '"copy"') from export_jobs('{source}') line));
 select is(count(*), 4::bigint, 'the import has every job') from all_jobs where queue = 'copy';
 select is(pg_temp.starts('done dead running expired'), '250 - - -', 'and the start of a done one');
+select is_empty($$ select from attempt_start where job_id = pg_temp.id('running') $$,
+  'a released lease stores no start');
 
 -- Release 0002 renews a lease without recording its start.
 select enqueue('old', '"l"'), pg_temp.take('old'), pg_temp.second(270);
@@ -97,6 +99,28 @@ select pg_temp.id('a') as a, pg_temp.second(90000) \gset
 select is(get_started_at(:a), null, 'expired history');
 select is(get_started_at(-1), null, 'an unknown job');
 select throws_ok('select get_started_at(null)', '22023', 'job_id must not be null');
+
+-- Each job has a stored start from its first attempt when it begins the second.
+select create_queue('twice', max_running => 9, visibility_timeout => '30 s', retry_delay => '0');
+select pg_temp.put_group('renewed revoked died', null, 'twice'), pg_temp.take('twice');
+select pg_temp.settle(action, 'renewed revoked died') from unnest('{heartbeat,retry}'::text[]) action;
+select pg_temp.second(90010), pg_temp.take('twice'), pg_temp.second(90020);
+select pg_temp.settle('heartbeat', 'renewed', ', ''1 h'''), pg_temp.settle('dead_letter', 'died');
+select pg_temp.second(90050), pg_temp.skip_maintenance('twice'), pg_temp.take('twice');
+select is(pg_temp.starts('renewed revoked died'), '90010 90010 90010', 'the second attempt counts');
+select pg_temp.second(90100), pg_temp.swept();
+select is(array(select token from attempt_start where job_id = pg_temp.id(p)), '{2}',
+  'a sweep deletes the start of the first: ' || p)
+from unnest('{renewed,died}'::text[]) p;
+
+select dead_letter_job(job_id) from enqueue('q', '"waited"');
+select is_empty($$ select from attempt_start where job_id = pg_temp.id('waited') $$,
+  'a job that dies without a lease stores no start');
+
+select pg_temp.at(date_trunc('second', _now() + '2 s')::text), create_queue('edge');
+select setval('starts_known_from', date_part('epoch', _now())::bigint);
+select enqueue('edge', '"n"'), pg_temp.take('edge');
+select is(get_started_at(pg_temp.id('n')), _now(), 'starts are known from that very second');
 
 select * from finish();
 rollback;

@@ -15,6 +15,7 @@ QUEUE_ROWS = {
     "passed_over": ("passed_over", "1, 'g'"),
 }
 JOB_ROWS = {
+    "attempt_start": "1, 1, now(), now()",
     "job_error": "1, 1, 1, now(), now()",
     "run_limit": "1, 0, '1 hour', null, now()",
     "suspect": "1, 1, 1, now()",
@@ -40,6 +41,12 @@ def test_discard_leaves_a_locked_side_row_to_sweep(stage, table):
     left = f"count(*) from {table}"
     stage.race(Race([], lock_all(table), "discard_dead(array[1])", 1, [], then={left: 1}))
     assert stage.select(late("count(*) from sweep()"), left) == 0
+
+
+def test_sweep_skips_a_locked_attempt_start(stage):
+    stage.conn.execute(f"insert into attempt_start values ({JOB_ROWS['attempt_start']})")
+    sweep, left = late("count(*) > 0 from sweep()"), "count(*) from attempt_start"
+    stage.race(Race([], lock_all("attempt_start"), sweep, True, [], then={left: 1}))
 
 
 def test_replacement_skips_the_locked_row_of_a_suspect(stage):
