@@ -88,6 +88,8 @@ def _transaction() -> Iterator[list[object]]:
     with ExitStack() as stack:
         stack.callback(_open_for.reset, _open_for.set(job))
         with atomic():
+            # It precedes the task's callbacks, which may raise after the commit.
+            transaction.on_commit(ack.committed, using=alias)
             # Unlike a query, SHOW does not take the transaction's snapshot.
             with connection.cursor() as cursor:
                 cursor.execute("show transaction_isolation")
@@ -95,6 +97,3 @@ def _transaction() -> Iterator[list[object]]:
                     stack.enter_context(ack.one_snapshot())
             yield returned
             ack.send(*returned)
-    # An enclosing transaction may still roll back. The worker finds out whether it has.
-    if connection.get_autocommit():
-        ack.committed()

@@ -15,9 +15,9 @@ from pgq_sql.django import _connections, atomic_ack, tasks
 from pgq_sql.tasks import current_job
 
 try:
-    from django.tasks import task
+    from django.tasks import signals, task
 except ImportError:
-    from django_tasks import task
+    from django_tasks import signals, task
 
 def write(text):
     with connection.cursor() as cursor:
@@ -58,7 +58,20 @@ async def coroutine() -> str:
 @atomic_ack
 def standard():
     write("standard")
+    transaction.on_commit(lambda: 1 / 0)
     return 1, 2
+
+@task
+def standard_block():
+    with atomic_ack():
+        pass
+    raise ValueError
+
+def finished(task_result, **_):
+    value = task_result.return_value if task_result.status == "SUCCESSFUL" else "failed"
+    write(f"~ {task_result.task.name} {value}")
+
+signals.task_finished.connect(finished)
 """
 
 RUN = """
@@ -68,7 +81,7 @@ from django.db import connection
 from pgq_sql import JobFailed, ResultNotKept
 from pgq_sql.django import atomic_ack, client, tasks
 from pgq_sql.testing import drain
-from shop.tasks import block, coroutine, decorated, nested, standard
+from shop.tasks import block, coroutine, decorated, nested, standard, standard_block
 
 # As the test runner does. A child process must follow.
 connection.settings_dict["NAME"] = settings.TEST_NAME
@@ -100,12 +113,16 @@ for run in (
 ):
     jobs = [*map(decorated.enqueue, cases), block.enqueue(), coroutine.enqueue()]
     result = standard.enqueue()
+    standard_block.enqueue()
     report = run()
-    assert report.acked == 6, report
+    assert report.acked == 7, report
     result.refresh()
     assert result.return_value == [1, 2]
     assert list(map(outcome, jobs)) == [*cases.values(), None, "done"]
-    assert written() == ["block", "callback fails", "commits", "coroutine", "large", "standard"]
+    assert (found := written()) == [
+        *("block", "callback fails", "commits", "coroutine", "large", "standard"),
+        *("~ standard [1, 2]", "~ standard_block None"),
+    ], found
 
 nested("no job")
 assert written() == ["no job"]

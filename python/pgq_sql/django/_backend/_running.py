@@ -13,7 +13,7 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
-from ...worker._internal import result_encoder
+from ...worker._internal import ACK_COMMITTED, result_encoder
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -30,7 +30,12 @@ def run(
     context = [base.TaskContext(task_result=result)] if task.takes_context else []
     retries = backend.retry
     encode = result_encoder.get()
-    result_encoder.set(lambda returned: encode(as_json(returned)))  # for atomic_ack
+
+    def encode_for_atomic_ack(returned: object) -> object:
+        update(result, _return_value=(value := as_json(returned)))
+        return encode(value)
+
+    result_encoder.set(encode_for_atomic_ack)
     try:
         returned = task.call(*context, *result.args, **result.kwargs)
         retries = False  # a retry for an invalid return value would repeat work that has been done
@@ -38,7 +43,9 @@ def run(
     except BaseException as error:
         # Unlike `dead_letter_on`, this does not apply to the crash of a child process.
         job._transaction.retries = retries
-        if _is_final(error, retries, job):
+        if job._transaction.ack is ACK_COMMITTED:
+            _finish(result, backend, job, status=Status.SUCCESSFUL)
+        elif _is_final(error, retries, job):
             kind = type(error)
             result.errors.append(
                 base.TaskError(
@@ -78,6 +85,6 @@ def _finish(
     result: base.TaskResult[..., Any], backend: ConfiguredBackend, job: RunningJob, **values: object
 ) -> None:
     # Another attempt decides the outcome of a job whose lease is lost.
-    if not job.lost:
+    if not job.lost or job._transaction.ack is ACK_COMMITTED:
         update(result, finished_at=timezone.now(), **values)
         signals.task_finished.send_robust(type(backend), task_result=result)
