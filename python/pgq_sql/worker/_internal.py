@@ -22,7 +22,12 @@ from ._handlers import _django
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
 from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
-from ._handlers._django_setup import SETTINGS_VARIABLE, django_is_ready, import_application
+from ._handlers._django_setup import (
+    SETTINGS_VARIABLE,
+    django_is_ready,
+    import_application,
+    set_up_django,
+)
 from ._handlers._framework_ack import FrameworkAck, result_encoder
 from ._handlers._held_job import ACK_COMMITTED, HeldJob, ids_and_tokens
 from ._handlers._invoke import call_async_handler, call_handler, current_work

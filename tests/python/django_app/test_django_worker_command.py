@@ -1,12 +1,11 @@
 """Workers set Django up, and run the tasks of all apps."""
 
-import os
 import subprocess
 import sys
 
 import pytest
 
-from pgq_sql.worker._internal import import_application
+from pgq_sql.worker._internal import set_up_django
 from support.probes import probe
 from support.resources import WAIT_TIMEOUT
 from support.servers import wait_until
@@ -45,6 +44,7 @@ LOGGING = {
 }
 """
 ENV = {"DJANGO_SETTINGS_MODULE": "settings"}
+PLAIN = "worker", "jobs:handlers", "--until-idle"
 
 
 @pytest.fixture
@@ -81,31 +81,39 @@ def test_plain_pgq_sets_django_up_and_follows_its_logging(shop):
     assert done.stderr.count("own: worker ") == done.stderr.count("queues q") == 1
 
 
-def test_an_application_may_prepare_its_own_setup(project):
+@pytest.mark.parametrize("setup", ["django.setup()", ""], ids=["own setup", "no setup"])
+def test_an_application_prepares_its_environment_before_the_setup(project, client, setup):
     project.write("settings.py", "import os; SECRET_KEY = os.environ.get('KEY', 'too early')")
-    project.write("jobs/__init__.py", "")
-    project.write("jobs/main.py", "import os, django; os.environ['KEY'] = 'own'; django.setup()")
-    code = """if True:
-        import os, sys
-        from pgq_sql.worker._internal import django_is_ready, import_application
+    project.write("boot.py", f"import os, django; os.environ['KEY'] = 'own'; {setup}")
+    project.write(
+        "jobs.py",
+        """
+        import boot
+        from django.apps import apps
+        from django.conf import settings
 
-        os.environ["DJANGO_SETTINGS_MODULE"] = "missing"
-        import_application("shop")
-        assert not django_is_ready()
-        os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
-        import_application("jobs.main")
-        print(sys.modules["settings"].SECRET_KEY)
-    """
-    done = project.python("-c", code)
-    assert done.stdout == "own\n"
+        handlers = {"q": lambda job: print(settings.SECRET_KEY, apps.ready)}
+        """,
+    )
+    enqueue(client)
+    done = project.python("-m", "pgq_sql", *PLAIN, f"--dsn={project.dsn}", env=ENV)
+    assert done.stdout.startswith("own True\n")
+
+
+def test_unusable_settings_stop_only_a_worker_that_uses_the_app(project, client):
+    project.write("settings.py", 'INSTALLED_APPS = ["missing"]')
+    project.write("jobs.py", 'handlers = {"q": print}')
+    done = project.python("-m", "pgq_sql", *PLAIN, f"--dsn={project.dsn}", env=ENV)
     assert "Django is not set up" in done.stderr
+    done = project.python("-m", "pgq_sql", "worker", "pgq_sql.django:tasks", env=ENV, status=1)
+    assert "No module named 'missing'" in done.stderr
 
 
-def test_the_variable_is_ignored_without_django(monkeypatch):
+def test_the_variable_is_ignored_without_django(monkeypatch, caplog):
     monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "settings")
     monkeypatch.setitem(sys.modules, "django", None)
-    monkeypatch.delitem(sys.modules, "django.apps", raising=False)
-    assert import_application("os") is os
+    set_up_django()
+    assert not caplog.records
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from ...client import AsyncClient, Client
 from ...errors import InvalidArgument
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Schedule, Worker
-from ...worker._internal import TaskRegistry, configure, default_worker, options_of
+from ...worker._internal import TaskRegistry, configure, default_worker, options_of, set_up_django
 from .._command import Invocation, Result, command
 from .._connection import check_dsn
 from .._host import current_host
@@ -222,20 +222,21 @@ def _load_worker(
 ) -> tuple[Worker | AsyncWorker, tuple[Schedule, ...]]:
     """Import or create the worker. Also return the schedules of its tasks."""
     loaded = load_handlers(reference)
-    periodic: tuple[Schedule, ...] = ()
+    if not isinstance(loaded, TaskRegistry):
+        ctx.reject(f"with {reference}, which is not a Tasks object", "queue")
+    if isinstance(loaded, Mapping):
+        loaded = _create_worker(ctx, loaded, client)
+    else:
+        ctx.reject(f"with {reference}, which has its own client", "client", "dsn", "schema")
+    set_up_django()
     if isinstance(loaded, TaskRegistry):
         try:
             with reporting_exits(f"creating a worker for {reference} failed"):
                 loaded = default_worker(loaded, queues or None)
         except TypeError as error:
             raise typer.BadParameter(str(error), param_hint=HANDLERS) from error
-        periodic = options_of(loaded).schedules
-    else:
-        ctx.reject(f"with {reference}, which is not a Tasks object", "queue")
-    if isinstance(loaded, Mapping):
-        return _create_worker(ctx, loaded, client), periodic
-    ctx.reject(f"with {reference}, which has its own client", "client", "dsn", "schema")
-    return loaded, periodic
+        return loaded, options_of(loaded).schedules
+    return loaded, ()
 
 
 def _create_worker(

@@ -1,25 +1,19 @@
-"""Sets Django up before an application is imported, if DJANGO_SETTINGS_MODULE is set."""
+"""Sets Django up for an application that does not do so itself, if DJANGO_SETTINGS_MODULE is set.
+
+The application is imported first, because it may prepare the environment and then set Django up.
+"""
 
 from __future__ import annotations
 
 import os
-import re
 import sys
-from collections.abc import Iterator
-from contextlib import suppress
 from importlib import import_module
-from importlib.machinery import PathFinder
 from importlib.util import find_spec
-from pathlib import Path
 from types import ModuleType
 
 from .._runtime._log import log
 
 SETTINGS_VARIABLE = "DJANGO_SETTINGS_MODULE"
-
-_OWN_SETUP = re.compile(
-    rb"^[^#\n]*\b(django\.setup|settings\.configure|get_[aw]sgi_application)\(", re.MULTILINE
-)
 
 
 def django_is_ready() -> bool:
@@ -28,46 +22,31 @@ def django_is_ready() -> bool:
 
 
 def import_application(name: str) -> ModuleType:
-    """Import a module, which may import Django's models.
-
-    Django is set up afterwards if the module may first have to prepare the environment or the path.
-    That is the case if it sets Django up itself, or if the settings cannot be loaded yet.
-    """
-    if _needs_setup() and not any(map(_OWN_SETUP.search, _sources(name))):
-        _set_up()
-    module = import_module(name)
-    set_up_django()
-    return module
+    """Import a module. If it fails for lack of Django's apps, set Django up and import it again."""
+    try:
+        return import_module(name)
+    except Exception as error:
+        not_ready = getattr(sys.modules.get("django.core.exceptions"), "AppRegistryNotReady", ())
+        if not (isinstance(error, not_ready) and _needs_setup()):
+            raise
+    import_module("django").setup()
+    return import_module(name)
 
 
 def set_up_django() -> None:
-    """Set Django up if that is still needed. The application may work without it."""
-    if _needs_setup() and (error := _set_up()):
+    """Set Django up if that is still needed."""
+    try:
+        if _needs_setup():
+            import_module("django").setup()
+    except Exception as error:
+        if "pgq_sql.django" in sys.modules:
+            raise
+        # The variable may be meant for another program.
         log.warning("Django is not set up, because %s is unusable: %r", SETTINGS_VARIABLE, error)
 
 
 def _needs_setup() -> bool:
-    is_named = bool(os.environ.get(SETTINGS_VARIABLE))
-    return is_named and not django_is_ready() and find_spec("django") is not None
-
-
-def _set_up() -> Exception | None:
-    """Set Django up, or return the reason why the settings cannot be loaded."""
-    try:
-        import_module("django.conf").settings.INSTALLED_APPS  # noqa: B018
-    except Exception as error:
-        return error
-    import_module("django").setup()
-    return None
-
-
-def _sources(name: str) -> Iterator[bytes]:
-    """Yield the source of a module and of its packages, without importing them."""
-    first, *others = name.split(".")
-    with suppress(ImportError, OSError, ValueError):
-        spec = find_spec(first)
-        while spec:
-            if spec.has_location and spec.origin:
-                yield Path(spec.origin).read_bytes()
-            folders = list(spec.submodule_search_locations or ())
-            spec = PathFinder.find_spec(others.pop(0), folders) if others else None
+    """Return whether the variable is set, Django is installed, and no set-up has begun."""
+    if not (os.environ.get(SETTINGS_VARIABLE) and find_spec("django")):
+        return False
+    return not ("django.apps" in sys.modules and sys.modules["django.apps"].apps.loading)
