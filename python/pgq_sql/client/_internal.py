@@ -101,6 +101,8 @@ def blocking_client(client: AsyncClient) -> Client:
     origin = client._database
     dsn, pool = origin.connector.dsn, origin.connector.pool
     blocking = Client(dsn or "", schema=client.schema, dumps=origin.dumps, loads=origin.loads)
+    if password := origin.connector.password:
+        return blocking._with(blocking._database.with_password(password))
     if pool is None:
         return blocking
     connector = LoopConnector(async_pool=pool, loop=running_loop())

@@ -15,9 +15,9 @@ from ..client._internal import database_of, with_database
 from . import _settings
 
 
-def plain_client() -> Client:
-    """Return a new client for the current settings that uses only its own connections."""
-    return Client(_settings.conninfo(), schema=_settings.current().schema)
+def _password(alias: str) -> str | None:
+    """Ask the database backend, which may create a token for each connection."""
+    return connections[alias].get_connection_params().get("password")
 
 
 def connection() -> Any:
@@ -45,8 +45,9 @@ class _FromSettings:
         known, resolved = self._cached
         if key != known:
             plain: Any = self._kind(_settings.unchecked_conninfo(), schema=schema)
+            database = database_of(plain).with_password(partial(_password, alias))
             # An idle connection would keep the test runner from dropping the test database.
-            database = database_of(plain).without_idle_connections(_settings.require_access)
+            database = database.without_idle_connections(_settings.require_access)
             proxy = partial(ConnectionProxy, connections, alias)
             resolved = with_database(plain, database.joining(proxy))
             self._cached = key, resolved

@@ -11,7 +11,8 @@ TEST_NAME, DATABASES["default"]["NAME"] = DATABASES["default"]["NAME"], "develop
 TASKS = """
 from asgiref.sync import sync_to_async
 from django.db import connection, transaction
-from pgq_sql.django import _connections, atomic_ack, tasks
+from pgq_sql import Client
+from pgq_sql.django import _settings, atomic_ack, tasks
 from pgq_sql.tasks import current_job
 
 try:
@@ -40,7 +41,7 @@ def decorated(case: str) -> set[str]:
     if case == "callback fails":
         transaction.on_commit(lambda: 1 / 0)
     if case == "lost":
-        with _connections.plain_client() as other:
+        with Client(_settings.conninfo()) as other:
             other.dead_letter(job.job_id, job.token, "lost")
     return {case * 1000 if case == "large" else case}
 

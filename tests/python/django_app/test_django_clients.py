@@ -81,7 +81,7 @@ def test_connections_follow_the_settings(project, conn, role, server):
         from django.db import connections
         from django.test import SimpleTestCase
         from pgq_sql.client._internal import database_of
-        from pgq_sql.django import _connections, client, tasks
+        from pgq_sql.django import _settings, client, tasks
         from shop.tasks import add
 
         class WithoutDatabase(SimpleTestCase):
@@ -94,7 +94,7 @@ def test_connections_follow_the_settings(project, conn, role, server):
                     lambda: async_to_sync(outside.async_enqueue)(1),
                     lambda: tasks.worker().run(until_idle=True),
                     database_of(client).borrow().__enter__,
-                    _connections.plain_client,
+                    _settings.conninfo,
                 ):
                     self.assertRaisesMessage(AssertionError, "not allowed", call)
 
@@ -114,3 +114,44 @@ def test_connections_follow_the_settings(project, conn, role, server):
         assert identity() == ({name!r}, "postgres")
     """)
     assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)
+
+
+def test_each_connection_gets_the_current_password(project):
+    project.write("tokens/__init__.py", "")
+    project.write(
+        "tokens/base.py",
+        """
+        from django.db.backends.postgresql import base
+
+        token = ["first"]
+
+        class DatabaseWrapper(base.DatabaseWrapper):
+            def get_connection_params(self):
+                return super().get_connection_params() | {"password": token[0]}
+        """,
+    )
+    project.write("settings.py", 'DATABASES["default"]["ENGINE"] = "tokens"')
+    project.script(f"""
+        import psycopg, pytest
+        from pgq_sql.client._internal import blocking_client, database_of, for_handlers
+        from pgq_sql.django import async_client, client
+        from tokens.base import token
+
+        sent, connect = [], psycopg.Connection.connect
+
+        def recording(dsn, **options):
+            sent.append(psycopg.conninfo.conninfo_to_dict(dsn, **options).get("password"))
+            return connect({project.dsn!r}, autocommit=True)
+
+        copies = client, for_handlers(client, 1), blocking_client(async_client)
+        psycopg.Connection.connect, token[0] = recording, "second"
+        for copy in copies:
+            with copy, database_of(copy).borrow():
+                pass
+        database_of(client).connect().close()
+        database_of(client).connect("password=listener").close()
+        assert sent == [*["second"] * 4, "listener"], sent
+
+        token.clear()  # a worker treats this error as an outage
+        pytest.raises(psycopg.OperationalError, database_of(client).connect)
+    """)

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractContextManager, asynccontextmanager, nullcontext, suppress
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import (
+    AbstractContextManager,
+    asynccontextmanager,
+    contextmanager,
+    nullcontext,
+    suppress,
+)
 from dataclasses import dataclass
 from typing import Any, Self, TypeAlias
 
@@ -38,6 +44,17 @@ class OwnConnection(AsyncConnection[Any]):
         return conn
 
 
+@contextmanager
+def _failing_as_outage(summary: str) -> Iterator[None]:
+    """A token service can fail as a database can, so the worker must treat it as an outage."""
+    try:
+        yield
+    except (OperationalError, VersionMismatch):
+        raise
+    except Exception as error:
+        raise OperationalError(f"{summary}: {type(error).__name__}: {error}") from error
+
+
 @dataclass(frozen=True, repr=False)
 class Connector:
     """Opens autocommit connections, which the caller must close."""
@@ -51,6 +68,8 @@ class Connector:
     """Wraps the setup queries, so that a worker can apply a timeout to them."""
     aborted: Callable[[], bool] = bool
     """Returns whether the worker has stopped waiting for connections."""
+    password: Callable[[], str | None] | None = None
+    """Returns the current password for `dsn`, which may be a short-lived token."""
 
     @property
     def needs_loop(self) -> bool:
@@ -77,16 +96,11 @@ class Connector:
     async def open_configured(self) -> AsyncConnection[Any]:
         """Open a connection that has the class and the factories of the pool, if there is one."""
         if self.pool is None:
-            return await self._connect(AsyncConnection, self.dsn, {"autocommit": True})
-        try:
+            with _failing_as_outage("cannot get the password"):
+                login = {"password": self.password()} if self.password else {}
+            return await self._connect(AsyncConnection, self.dsn, {"autocommit": True, **login})
+        with _failing_as_outage("cannot connect with the pool's settings"):
             return await self._open_like(self.pool)
-        except (OperationalError, VersionMismatch):
-            raise
-        except Exception as error:
-            # A token service can fail as a database can, so the worker must treat it as an outage.
-            raise OperationalError(
-                f"cannot connect with the pool's settings: {type(error).__name__}: {error}"
-            ) from error
 
     async def _open_session(self) -> AnyConnection:
         return await self.open_configured()

@@ -85,6 +85,13 @@ class Database:
         clone.current = current
         return clone
 
+    def with_password(self, password: Callable[[], str | None]) -> Self:
+        """Return a copy that asks for the password whenever it opens a connection."""
+        clone = copy.copy(self)
+        clone.connector = replace(self.connector, password=password)
+        clone.source = OwnConnections(clone.connector.open, self.sessions, MAX_CONNECTIONS)
+        return clone
+
     def without_idle_connections(self, check: Callable[[], None]) -> Self:
         """Return a copy that opens a connection for each use, unless `check` raises."""
 
@@ -204,7 +211,9 @@ class Database:
     async def connect(self, dsn: str | None = None) -> OwnConnection:
         """Open an autocommit connection, to `dsn` if given. The caller must close it."""
         self._require_open()
-        connector = self.connector if dsn is None else replace(self.connector, dsn=dsn)
+        connector = (
+            self.connector if dsn is None else replace(self.connector, dsn=dsn, password=None)
+        )
         return await connector.open_for_worker()
 
     # Statements
