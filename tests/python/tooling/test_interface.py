@@ -197,7 +197,8 @@ def test_missing_json_keys_are_detected(database, conn):
     current = outputs.describe_outputs(database, ["job RETRIED"])
     old = {name: released("outputs")[name] for name in current}
     assert "json pgq job RETRIED: - .errors[].attempt" in incompatibilities(old, current)
-    assert list(incompatibilities(current, old)) == []  # additions are compatible
+    extended = {name: [*lines, ".added"] for name, lines in current.items()}
+    assert list(incompatibilities(current, extended)) == []
 
 
 def test_router_changes_are_detected(cluster, connect):
