@@ -23,6 +23,7 @@ from ..worker._internal import creation_order
 from . import _migrating, _queues, _settings
 from ._connections import client
 from ._discovery import discover
+from ._hints import migrate_command
 
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
@@ -133,7 +134,7 @@ def _schema_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning
         hint = "A database router forbids the migrations of pgq_sql here. Allow them, or run"
         hint += " manage.py pgq migrate."
     else:
-        hint = f"A migration of pgq_sql is not applied. Run {_migrate(alias)}."
+        hint = f"A migration of pgq_sql is not applied. Run {migrate_command(alias)}."
     yield checks.Warning(
         f'schema "{schema}" of database {alias!r} is {state}; pgq_sql needs {_migrating.NEWEST}',
         hint=hint,
@@ -151,10 +152,6 @@ def _queue_warnings(connection: BaseDatabaseWrapper) -> Iterator[checks.Warning]
         except QueueNotFound:
             yield checks.Warning(
                 f"queue {name} is declared, but unknown in database {connection.alias!r}",
-                hint=f"Run {_migrate(connection.alias)}.",
+                hint=f"Run {migrate_command(connection.alias)}.",
                 id="pgq_sql.W002",
             )
-
-
-def _migrate(alias: str) -> str:
-    return "manage.py migrate" + ("" if alias == "default" else f" --database {alias}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import AbstractContextManager
 from datetime import timedelta
 from typing import Any, Protocol
 
@@ -11,7 +12,7 @@ from django.apps import apps
 from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..worker import Worker
-from . import _settings
+from . import _hints, _settings
 from ._connections import async_client, client
 from ._discovery import discover
 from ._test_isolation import autocommit_connection
@@ -37,6 +38,9 @@ class DjangoTasks(Tasks):
         "retry_delay": timedelta(seconds=5),
         "retry_max_delay": timedelta(hours=1),
     }
+    _prepare = (
+        "write task.prepare(...), or pgq_sql.django.backend.prepare(task, ...) for a Django task"
+    )
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")
@@ -58,6 +62,12 @@ class DjangoTasks(Tasks):
                 "no task is registered", hint="Define tasks in the tasks.py of an installed app."
             )
         return super()._handlers(is_async, queues)
+
+    def _enqueue_hints(self) -> AbstractContextManager[None]:
+        return _hints.for_enqueue()
+
+    def _argument_hint(self, value: object, /) -> str | None:
+        return _hints.for_argument(value)
 
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         """Add `PGQ["QUEUES"]`, whose keys take precedence."""

@@ -146,9 +146,15 @@ class Field:
 
 
 class Codec:
-    """Converts the calls of one function."""
+    """Converts the calls of one function. `hint_for` may say how to replace a rejected argument."""
 
-    def __init__(self, name: str, function: Callable[..., object]) -> None:
+    def __init__(
+        self,
+        name: str,
+        function: Callable[..., object],
+        hint_for: Callable[[object], str | None] = lambda _: None,
+    ) -> None:
+        self._hint_for = hint_for
         self._label = label = f"task {name}"
         self._signature = signature(function)
         hints = annotations_of(name, function)
@@ -166,8 +172,14 @@ class Codec:
         self, args: Sequence[object], kwargs: Mapping[str, object], clients: Clients
     ) -> dict[str, object]:
         """Return the payload of a call that one of `clients` will enqueue."""
-        bound = self._bind(args, kwargs)
-        payload = {key: self._fields[key].encode(one) for key, one in bound.items()}
+        payload = {}
+        for key, one in self._bind(args, kwargs).items():
+            try:
+                payload[key] = self._fields[key].encode(one)
+            except InvalidArgument as error:
+                if hint := self._hint_for(one):
+                    raise type(error)(str(error), hint=hint) from error.__cause__
+                raise
         for round_trip in clients.custom_round_trips:
             for key, one in payload.items():
                 field = self._fields[key]

@@ -109,7 +109,8 @@ def _postpone_unknown(job: HeldJob, name: str) -> Snooze | Retry:
     if age > UNKNOWN_GRACE:
         return Retry(reason=f"unknown task {name!r}")
     seconds = min(max(age.total_seconds() // 4, 1), 300)
-    log_job(logging.WARNING, job, "unknown task, snoozed for %d s", seconds)
+    hint = "restart the worker if the task is new, and check that it imports the task's module"
+    log_job(logging.WARNING, job, "unknown task, snoozed for %d s; %s", seconds, hint)
     return Snooze(timedelta(seconds=seconds))
 
 

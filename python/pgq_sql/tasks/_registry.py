@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
@@ -24,6 +24,7 @@ from ..worker._internal import (
     is_coroutine_function,
     log,
     may_not_create,
+    with_create_hint,
 )
 from ._clients import Clients
 from ._handlers import AnyTask, TaskConsumer, async_handle, handle
@@ -63,6 +64,8 @@ class Tasks(TaskRegistry):
 
     _queue_defaults: Mapping[str, Any] = {}
     """Replaces the server's defaults for the queues that these tasks and their workers create."""
+    _prepare = "write task.prepare(...)"
+    """Says how to make the call that `schedule` requires."""
 
     def __init__(
         self,
@@ -168,7 +171,7 @@ class Tasks(TaskRegistry):
         `name` defaults to the task's name. See `Schedule` for the other options.
         """
         if not isinstance(call, Call) or call.task._registry is not self:
-            raise TypeError("call must come from prepare() of one of these tasks")
+            raise TypeError(f"call must come from prepare() of one of these tasks; {self._prepare}")
         if (cron is None) == (every is None):
             raise InvalidArgument("a schedule requires exactly one of cron and every")
         if (name := name or call.task.name) in self._schedules:
@@ -217,6 +220,14 @@ class Tasks(TaskRegistry):
             yield
         finally:
             self._clients = previous
+
+    def _enqueue_hints(self) -> AbstractContextManager[None]:
+        """Return a context that says how to correct the errors of an enqueue."""
+        return with_create_hint()
+
+    def _argument_hint(self, _value: object, /) -> str | None:
+        """Return what to pass instead of a rejected argument, if that is known."""
+        return None
 
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         return dict(self._queue_settings)

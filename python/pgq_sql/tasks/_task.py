@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
@@ -16,7 +17,6 @@ from ..client._internal import joining
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
-from ..worker._internal import with_create_hint
 from . import _definition
 from ._clients import C, Clients
 from ._codec import Codec
@@ -28,9 +28,12 @@ T = TypeVar("T")
 
 
 class Registry(Protocol):
-    """What a task needs of `Tasks`: its current clients, which `Tasks.bind` replaces."""
+    """What a task needs of `Tasks`: its current clients, which `Tasks.bind` replaces, and hints."""
 
     _clients: Clients
+
+    def _enqueue_hints(self) -> AbstractContextManager[None]: ...
+    def _argument_hint(self, value: object, /) -> str | None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +143,7 @@ class Task(Generic[P, R, T]):
         self._overrides: dict[str, Any] = {}
         self._autocommit = False
         # Annotations may refer to classes that are defined after the function.
-        self._codec = cache(partial(Codec, name, function))
+        self._codec = cache(partial(Codec, name, function, registry._argument_hint))
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         return self._consumer.handler(*args, **kwargs)
@@ -197,7 +200,7 @@ class Task(Generic[P, R, T]):
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        with with_create_hint():
+        with self._registry._enqueue_hints():
             client = self._producer(self._registry._clients.sync)
             row = client.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
@@ -205,7 +208,7 @@ class Task(Generic[P, R, T]):
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        with with_create_hint():
+        with self._registry._enqueue_hints():
             client = self._producer(self._registry._clients.async_)
             row = await client.enqueue(payload=payload, **self._options())
         return TaskJob(self, row.job_id, row.outcome)
@@ -216,13 +219,13 @@ class Task(Generic[P, R, T]):
         A call may have its own priority, delay, run_at, group_key, dedup_key and headers, and any
         option of `BatchItem`.
         """
-        with with_create_hint():
+        with self._registry._enqueue_hints():
             rows = self._producer(self._registry._clients.sync).enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """The asyncio version of `enqueue_many`."""
-        with with_create_hint():
+        with self._registry._enqueue_hints():
             client = self._producer(self._registry._clients.async_)
             rows = await client.enqueue_many(**self._batch(calls))
         return [TaskJob(self, row.job_id, row.outcome) for row in rows]

@@ -15,13 +15,14 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import BaseCommand, CommandError, call_command
 from django.core.management.base import OutputWrapper
-from django.db import DEFAULT_DB_ALIAS, OperationalError, connections
+from django.db import OperationalError, connections
 
 from ....cli._app import run, run_program
 from ....cli._host import Host
 from ....worker._internal import is_library
 from ... import _settings
 from ..._discovery import discover
+from ..._hints import migrate_command
 
 
 class Command(BaseCommand):
@@ -87,9 +88,7 @@ class Command(BaseCommand):
             logging.root.setLevel(level)
 
     def _host(self, skip_checks: bool) -> Host:
-        migrate = f"{self._program} migrate"
-        if (alias := _settings.current().database) != DEFAULT_DB_ALIAS:
-            migrate += f" --database {alias}"
+        migrate = migrate_command(_settings.current().database, self._program)
         modules = [one.name for one in apps.get_app_configs() if not is_library(one.path)]
         return Host(
             name=f"{self._program} pgq",
