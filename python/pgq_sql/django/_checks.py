@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
-from functools import cache
 from typing import Any
 
 from django.conf import settings
@@ -24,6 +23,7 @@ from . import _migrating, _queues, _settings
 from ._connections import client
 from ._discovery import discover
 from ._hints import migrate_command
+from ._registry import tasks
 
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
@@ -34,7 +34,7 @@ def check_configuration(**_: Any) -> list[checks.CheckMessage]:
         _settings.require_postgresql(connections[_settings.current().database])
     except ImproperlyConfigured as error:
         return [checks.Error(str(error), id="pgq_sql.E002")]
-    return [] if _is_migrate() else list(_task_errors())
+    return [] if _is_migrate() else _import_errors() or list(_annotation_errors())
 
 
 def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
@@ -51,11 +51,11 @@ def _is_migrate() -> bool:
     return sys.argv[1:2] == ["migrate"]
 
 
-@cache  # A second import of a module that failed would register its first tasks again.
-def _task_errors() -> list[checks.CheckMessage]:
+def _import_errors() -> list[checks.CheckMessage]:
     """Import the tasks. Django rejects one whose backend does not know its queue."""
     try:
-        discover()
+        with tasks._undoing_on_error():
+            discover()
     except Exception as error:
         # The class cannot be imported in a project without Django's tasks.
         if not type(error).__name__.startswith("InvalidTask"):
@@ -64,6 +64,19 @@ def _task_errors() -> list[checks.CheckMessage]:
         hinted = hint if "Queue" in str(error) else None
         return [checks.Error(f"a task is not valid: {error}", hint=hinted, id="pgq_sql.E003")]
     return []
+
+
+def _annotation_errors() -> Iterator[checks.Error]:
+    """Report the typed tasks that cannot be enqueued and would keep a worker from starting."""
+    for task in list(tasks._tasks.values()):
+        try:
+            task._codec()
+        except TypeError as error:
+            hint = (
+                "Arguments and results are stored as JSON. Use a primary key instead of a model"
+                " instance, and import the types outside of TYPE_CHECKING."
+            )
+            yield checks.Error(str(error), hint=hint, id="pgq_sql.E004")
 
 
 def _setting_faults() -> Iterator[str]:

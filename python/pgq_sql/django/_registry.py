@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from contextlib import AbstractContextManager
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from datetime import timedelta
 from typing import Any, Protocol
 
@@ -62,6 +62,19 @@ class DjangoTasks(Tasks):
                 "no task is registered", hint="Define tasks in the tasks.py of an installed app."
             )
         return super()._handlers(is_async, queues)
+
+    @contextmanager
+    def _undoing_on_error(self) -> Iterator[None]:
+        """Forget what a failed import registered, so that the next import fails in the same way."""
+        registries: list[dict[str, Any]] = [self._tasks, self._schedules, self._queue_settings]
+        known = [set(registry) for registry in registries]
+        try:
+            yield
+        except Exception:
+            for registry, names in zip(registries, known, strict=True):
+                for name in registry.keys() - names:
+                    del registry[name]
+            raise
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         return _hints.for_enqueue()

@@ -68,7 +68,8 @@ def require_postgresql(connection: BaseDatabaseWrapper) -> None:
     if connection.vendor != "postgresql":
         raise ImproperlyConfigured(
             f"pgq_sql needs PostgreSQL, but the database {connection.alias!r} is"
-            f' {connection.display_name}; select another with PGQ["DATABASE"]'
+            f" {connection.display_name}; change it in DATABASES, or select another with"
+            ' PGQ["DATABASE"]'
         )
 
 

@@ -62,13 +62,40 @@ def test_a_task_whose_backend_does_not_know_its_queue_is_an_error(project):
         @tasks.task()
         def first() -> None: ...
 
+        tasks.queue("default")
+        tasks.schedule(first.prepare(), cron="@daily")
+
         @task(queue_name="mial")
         def send(): ...
         """,
     )
-    printed = project.manage("check", "--database", "default", status=1).stderr
+    printed = project.script("""
+        import pytest
+        from django.core.management import CommandError, call_command
+
+        print(pytest.raises(CommandError, call_command, "check", databases=["default"]).value)
+        # The check of the URLs may come next, and imports the views' tasks again.
+        with pytest.raises(Exception, match="Queue 'mial'"):
+            import shop.tasks
+    """).stdout
     assert "(pgq_sql.E003) a task is not valid: Queue 'mial'" in printed
     assert "QUEUES of its backend" in printed
+
+
+def test_a_task_that_takes_a_model_instance_is_an_error(project):
+    project.write(
+        "shop/tasks.py",
+        """
+        from django.db.models import Model
+        from pgq_sql.django import tasks
+
+        @tasks.task()
+        def send(order: Model) -> None: ...
+        """,
+    )
+    printed = project.manage("pgq", "worker", "--until-idle", status=1).stderr
+    assert "(pgq_sql.E004) task send: argument order: pydantic cannot convert" in printed
+    assert "primary key" in printed
 
 
 def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
