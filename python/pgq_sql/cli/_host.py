@@ -1,5 +1,6 @@
 """Describes a program that runs the commands with its own settings, as Django's manage.py does."""
 
+import re
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -27,3 +28,10 @@ class Host:
 
 
 current_host: ContextVar[Host | None] = ContextVar("pgq_sql.cli", default=None)
+
+
+def with_host_name(message: str) -> str:
+    """Rewrite the commands that a message suggests, except those for a router, for the host."""
+    if host := current_host.get():
+        return re.sub(r"(?<=: | `)pgq(?= (?!router)[a-z])", lambda _: host.name, message)
+    return message

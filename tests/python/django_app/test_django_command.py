@@ -46,6 +46,10 @@ def test_call_command(tmp_path, empty_database):
         assert not executor.migration_plan(executor.loader.graph.leaf_nodes("pgq_sql"))
         assert "manage.py migrate pgq_sql" in failure(2, "migrate", "--to=base", "--downgrade")
 
+        call_command("pgq", "schedules", "list", stderr=(note := io.StringIO()))
+        assert "create one with: manage.py pgq schedules add" in note.getvalue()
+        assert ": manage.py pgq alter NAME" in failure(1, "job", "1")
+
         pgq("create", "mail")
         assert pgq("enqueue", "mail", '"é"').count("\\n") == 1
         assert [one["payload"] for one in json.loads(pgq("jobs", "mail", "--json"))] == ["é"]

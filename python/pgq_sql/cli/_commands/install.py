@@ -94,8 +94,7 @@ def _check(ctx: Invocation, target: str) -> None:
             report(_install.installed(conn, ctx.schema))
             raise
     report(state.release)
-    host = current_host.get()
-    hint = f"Run: {host.name if host else 'pgq'} migrate"
+    hint = "Run: pgq migrate"
     if state.release != target and state.release in path():
         fail(f"the schema is not at {target}. {hint}", FAILED)
     if state.damaged:

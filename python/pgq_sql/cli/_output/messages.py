@@ -12,7 +12,7 @@ import psycopg
 from ..._schema import _install
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
-from .._host import current_host
+from .._host import current_host, with_host_name
 from .values import format_count, single_line
 
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
@@ -21,15 +21,16 @@ NO_QUEUES = "no queues yet; create one with: pgq create NAME"
 
 def fail(message: str, code: int) -> NoReturn:
     """Print a one-line error and exit with the given code."""
-    print(f"pgq: {single_line(message)}", file=sys.stderr)
+    message = with_host_name(single_line(message))
+    print(f"pgq: {message}", file=sys.stderr)
     error = SystemExit(code)
-    error.add_note(single_line(message))  # for a host that catches it
+    error.add_note(message)  # for a host that catches it
     raise error
 
 
 def warn(message: str) -> None:
     """Print a one-line warning."""
-    print(f"pgq: warning: {single_line(message)}", file=sys.stderr)
+    print(f"pgq: warning: {with_host_name(single_line(message))}", file=sys.stderr)
 
 
 def format_error(error: BaseException) -> str:
@@ -64,7 +65,7 @@ def is_unreachable(error: BaseException) -> bool:
 def print_note(text: str) -> None:
     """Print a line to stderr, after any buffered output."""
     sys.stdout.flush()
-    print(text, file=sys.stderr)
+    print(with_host_name(text), file=sys.stderr)
 
 
 def note_dead_letters(

@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
+from .._host import with_host_name
 from .values import format_cell
 
 # Rich is imported lazily, so that commands with --json start faster.
@@ -163,7 +164,7 @@ class Table:
         widths = [0] * len(names)
         for number, rows in enumerate(map(list, pages)):
             if self.if_empty and not rows:
-                print(self.if_empty, file=sys.stderr)
+                print(with_host_name(self.if_empty), file=sys.stderr)
                 continue
             if output:
                 table = build_table(
