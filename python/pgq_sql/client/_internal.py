@@ -27,6 +27,7 @@ __all__ = [
     "Row",
     "Source",
     "async_keeps_snapshot",
+    "autocommitting",
     "blocking_client",
     "database_of",
     "default_wait_hooks",
@@ -68,6 +69,11 @@ def joining(client: C, current: Current | None) -> C:
     also accepts a synchronous connection. The copies for workers and handlers have no `current`.
     """
     return with_database(client, client._database.joining(current))
+
+
+def autocommitting(client: C) -> C:
+    """Return a copy of the client whose calls commit at once, except in Django's TestCase."""
+    return joining(client, getattr(client, "_autocommit_connection", None))
 
 
 @contextmanager

@@ -13,6 +13,7 @@ from django.utils.connection import ConnectionProxy
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
 from . import _settings
+from ._test_isolation import autocommit_connection
 
 
 def _password(alias: str) -> str | None:
@@ -20,13 +21,10 @@ def _password(alias: str) -> str | None:
     return connections[alias].get_connection_params().get("password")
 
 
-def connection() -> Any:
-    """Return a proxy for the queue's Django connection in the thread that uses the proxy."""
-    return ConnectionProxy(connections, _settings.alias())
-
-
 class _FromSettings:
     """Replaces the state of a client with one that is derived from the settings at each use."""
+
+    _autocommit_connection = staticmethod(autocommit_connection)
 
     def __init__(self, kind: type[Client | AsyncClient]) -> None:
         self._kind = kind

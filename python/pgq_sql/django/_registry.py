@@ -15,7 +15,6 @@ from ..worker import Worker
 from . import _hints, _settings
 from ._connections import async_client, client
 from ._discovery import discover
-from ._test_isolation import autocommit_connection
 
 
 class Backends(Protocol):
@@ -94,4 +93,3 @@ class DjangoTasks(Tasks):
 
 
 tasks = DjangoTasks()
-tasks._clients.autocommit = autocommit_connection

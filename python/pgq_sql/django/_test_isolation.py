@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 from weakref import WeakSet
 
+from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
+from django.utils.connection import ConnectionProxy
 
 from .._db import _fork
 from . import _settings
-from ._connections import connection
 
 # A coroutine cannot reach the connection of the test's thread through `connections`.
 _opened: WeakSet[Any] = WeakSet()
@@ -23,10 +25,15 @@ def _remember(connection: BaseDatabaseWrapper, **_: object) -> None:
         _opened.add(connection)
 
 
+def is_test_block(blocks: Sequence[Any]) -> bool:
+    """Return whether there are atomic blocks, and a `TestCase` has opened all of them."""
+    return bool(blocks) and all(block._from_testcase for block in blocks)
+
+
 def autocommit_connection() -> Any:
     """Return Django's connection if a test will roll it back, or else None."""
     alias = _settings.alias()
     with _fork.lock:
         opened = [one for one in _opened if one.alias == alias]
-    in_test = any(block._from_testcase for one in opened for block in one.atomic_blocks[:1])
-    return connection() if in_test else None
+    in_test = any(is_test_block(one.atomic_blocks[:1]) for one in opened)
+    return ConnectionProxy(connections, alias) if in_test else None

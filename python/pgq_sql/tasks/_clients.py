@@ -35,8 +35,6 @@ class Clients:
                 f"conn must be a function that returns a connection, not {type(current).__name__}"
             )
         self.current = current
-        self.autocommit: Current | None = None
-        """Returns the connection of an enqueue with `autocommit=True`, if a test must undo it."""
         self._given = [client, other] if other else [client]
         self.has_async = isinstance(self._given[-1], AsyncClient)
         self._on_shards: dict[tuple[str, str], Clients] = {}

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeV
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
 from ..client import AsyncClient, Client
-from ..client._internal import joining
+from ..client._internal import autocommitting
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
 from ..worker import Consumer
@@ -235,8 +235,7 @@ class Task(Generic[P, R, T]):
         return TaskJob(self, job_id, "existing")
 
     def _producer(self, client: C) -> C:
-        clients = self._registry._clients
-        return joining(client, clients.autocommit) if self._autocommit else clients.joined(client)
+        return autocommitting(client) if self._autocommit else self._registry._clients.joined(client)
 
     def _options(self) -> dict[str, Any]:
         return merged(self._defaults, self._overrides)

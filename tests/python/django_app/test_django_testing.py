@@ -76,6 +76,7 @@ TESTS = """
 from django.test import SimpleTestCase, TestCase, TransactionTestCase
 from pgq_sql.django import client
 from pgq_sql.django.testing import *
+from pgq_sql.tasks import Tasks
 
 from .models import Note
 from .tasks import *
@@ -101,6 +102,7 @@ class Shared:
         self.assertEqual([run.outcome for run in drain().runs], ["acked", "retried", "acked"])
         self.assertEqual(Note.objects.count(), 2)
         write.using(autocommit=True).enqueue(3)
+        Tasks(client).task()(write.__wrapped__).using(autocommit=True).enqueue(4)
         client.pause_queue("default")
 
     def test_waits(self):
