@@ -11,10 +11,13 @@ from typing import ParamSpec, TypeVar, overload
 
 from django.db import connections, transaction
 
+from .._task_names import task_name
 from ..errors import InvalidState
 from ..worker import AsyncRunningJob, RunningJob
 from ..worker._internal import ACK_COMMITTED, FrameworkAck, current_work, is_coroutine_function
 from . import _settings
+from ._registry import tasks
+from ._test_isolation import is_test_block
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -32,7 +35,7 @@ def atomic_ack(function: Callable[P, R] | None = None, /) -> object:
 
     If the lease is lost, the transaction rolls back and raises LeaseLost. The decorator stores the
     function's return value as the job's result; a `with` block stores none. If no job is running,
-    as in a direct call of the task, this is an ordinary atomic block.
+    or another task calls a decorated task directly, this is an ordinary atomic block.
     """
     if function is None:
         return _Block()
@@ -50,7 +53,7 @@ def atomic_ack(function: Callable[P, R] | None = None, /) -> object:
 
     @wraps(function)
     def in_transaction(*args: P.args, **kwargs: P.kwargs) -> R:
-        with _transaction() as returned:
+        with _transaction(_job_of(function)) as returned:
             returned.append(value := function(*args, **kwargs))
             return value  # type: ignore[no-any-return]
 
@@ -61,16 +64,23 @@ class _Block(ExitStack):
     """The value of `atomic_ack()`, which is also a decorator, as that of `atomic()` is."""
 
     def __enter__(self) -> None:  # type: ignore[override]
-        self.enter_context(_transaction())
+        self.enter_context(_transaction(current_work.get(None)))
 
     def __call__(self, function: Callable[P, R]) -> Callable[P, R]:
         return atomic_ack(function)
 
 
+def _job_of(function: Callable[..., object]) -> object:
+    """Return the running job, unless the function is a task and the job is for another one."""
+    job, original = current_work.get(None), inspect.unwrap(function)
+    names = [name for name, task in tasks._tasks.copy().items() if task._original is original]
+    return None if names and task_name(getattr(job, "headers", None)) not in names else job
+
+
 @contextmanager
-def _transaction() -> Iterator[list[object]]:
+def _transaction(job: object) -> Iterator[list[object]]:
     """Run the block and the ack in one transaction. The block may append its return value."""
-    alias, job = _settings.alias(), current_work.get(None)
+    alias = _settings.alias()
     atomic = partial(transaction.atomic, using=alias)
     returned: list[object] = []
     if job is None or job is _open_for.get():
@@ -97,3 +107,5 @@ def _transaction() -> Iterator[list[object]]:
                     stack.enter_context(ack.one_snapshot())
             yield returned
             ack.send(*returned)
+    if is_test_block(connection.atomic_blocks):
+        ack.committed()  # as it would be in a worker

@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
+from inspect import unwrap
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
@@ -139,6 +140,7 @@ class Task(Generic[P, R, T]):
         self.name = name
         self._registry = registry
         self._consumer = consumer
+        self._original: object = unwrap(function)
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
         self._overrides: dict[str, Any] = {}
         self._autocommit = False
@@ -235,7 +237,9 @@ class Task(Generic[P, R, T]):
         return TaskJob(self, job_id, "existing")
 
     def _producer(self, client: C) -> C:
-        return autocommitting(client) if self._autocommit else self._registry._clients.joined(client)
+        return (
+            autocommitting(client) if self._autocommit else self._registry._clients.joined(client)
+        )
 
     def _options(self) -> dict[str, Any]:
         return merged(self._defaults, self._overrides)

@@ -32,9 +32,9 @@ from pgq_sql.tasks import current_job
 from .models import Note
 
 try:
-    from django.tasks import task
+    from django.tasks import signals, task
 except ImportError:
-    from django_tasks import task
+    from django_tasks import signals, task
 
 KEEP = timedelta(minutes=5)
 
@@ -66,6 +66,19 @@ def write_with_ack(n: int) -> None:
 @atomic_ack
 def write_plain(n):
     Note.objects.create(n=n)
+
+@tasks.task()
+@atomic_ack
+def write_typed(n: int) -> None:
+    Note.objects.create(n=n)
+
+@task
+def call_others():
+    write_plain.call(1)
+    write_typed(2)
+    with atomic_ack():
+        Note.objects.create(n=3)
+    raise ValueError
 
 @task
 async def write_plain_async(n):
@@ -121,7 +134,16 @@ class Shared:
             self.assertEqual(await (await wait_for_write.async_enqueue(4)).async_result(), 5)
 
 class RolledBack(Shared, TestCase):
-    pass
+    def test_only_the_running_task_acks(self):
+        def receiver(task_result, **_):
+            statuses.append(task_result.status)
+
+        statuses = []
+        signals.task_finished.connect(receiver)
+        self.addCleanup(signals.task_finished.disconnect, receiver)
+        call_others.enqueue()
+        self.assertEqual((drain().acked, Note.objects.count()), (1, 3))
+        self.assertEqual(statuses, ["SUCCESSFUL"])
 
 class Flushed(Shared, TransactionTestCase):
     pass
@@ -178,7 +200,7 @@ def shop(tmp_path, server, database):
 
 
 def test_djangos_runner(shop):
-    assert "Ran 11 tests" in shop.manage("test", "shop.tests").stderr
+    assert "Ran 12 tests" in shop.manage("test", "shop.tests").stderr
 
 
 def test_pytest_django(shop):
@@ -191,7 +213,7 @@ def test_parallel_runs_on_kept_databases(shop):
     try:
         for _ in range(2):
             done = shop.manage("test", "shop.tests", "--parallel=2", "--keepdb")
-            assert "Ran 11 tests" in done.stderr
+            assert "Ran 12 tests" in done.stderr
     finally:
         with psycopg.connect(shop.dsn, autocommit=True) as conn:
             for suffix in ("", "_1", "_2"):
@@ -201,4 +223,4 @@ def test_parallel_runs_on_kept_databases(shop):
 
 @pytest.mark.slow
 def test_xdist(shop):
-    assert "16 passed" in shop.python(*PYTEST, "shop/tests.py", "-n2").stdout
+    assert "17 passed" in shop.python(*PYTEST, "shop/tests.py", "-n2").stdout

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from importlib import import_module
+from inspect import unwrap
 from types import ModuleType
 from typing import Any
 
@@ -33,7 +34,7 @@ class Registered(Task[..., Any, Any]):
         accepted = not backend.queues or task.queue_name in backend.queues
         queue = task.queue_name if accepted else min(backend.queues)
         super().__init__(tasks, task.module_path, Consumer(handler), {"queue": queue})
-        self.definition = task
+        self.definition, self._original = task, unwrap(task.func)
         self._backend = backend
         self._codec = Codec  # type: ignore[assignment]
 
