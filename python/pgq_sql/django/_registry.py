@@ -12,6 +12,7 @@ from django.apps import apps
 from ..errors import InvalidArgument
 from ..tasks import Tasks
 from ..worker import Worker
+from ..worker._internal import set_up_django
 from . import _hints, _settings
 from ._connections import async_client, client
 from ._discovery import discover
@@ -52,6 +53,7 @@ class DjangoTasks(Tasks):
         return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        set_up_django()
         if apps.ready:
             discover()
         if self._backends:

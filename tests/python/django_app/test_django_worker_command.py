@@ -81,6 +81,11 @@ def test_plain_pgq_sets_django_up_and_follows_its_logging(shop):
     assert done.stderr.count("own: worker ") == done.stderr.count("queues q") == 1
 
 
+def test_a_worker_that_a_module_creates_has_the_tasks_of_all_apps(shop):
+    code = "from pgq_sql.django import tasks; tasks.worker(); print(tasks.queues)"
+    assert shop.python("-c", code, env=ENV).stdout == "['mail', 'q']\n"
+
+
 @pytest.mark.parametrize("setup", ["django.setup()", ""], ids=["own setup", "no setup"])
 def test_an_application_prepares_its_environment_before_the_setup(project, client, setup):
     project.write("settings.py", "import os; SECRET_KEY = os.environ.get('KEY', 'too early')")
