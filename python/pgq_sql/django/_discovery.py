@@ -1,5 +1,7 @@
 """Finds the project's tasks."""
 
+from importlib import import_module
+
 from django.conf import settings
 from django.utils.module_loading import autodiscover_modules, import_string
 
@@ -12,3 +14,12 @@ def discover() -> None:
     for entry in getattr(settings, "TASKS", {}).values():
         import_string(entry["BACKEND"])
     autodiscover_modules("tasks")
+
+
+def import_views() -> None:
+    """Import the URLconf. A task may be defined anywhere, but views import those that they enqueue.
+
+    The system checks import it too. A worker that skips them must find the same tasks.
+    """
+    if urls := getattr(settings, "ROOT_URLCONF", None):
+        import_module(urls)

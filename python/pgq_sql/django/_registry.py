@@ -15,7 +15,7 @@ from ..worker import Worker
 from ..worker._internal import set_up_django
 from . import _hints, _settings
 from ._connections import async_client, client
-from ._discovery import discover
+from ._discovery import discover, import_views
 
 
 class Backends(Protocol):
@@ -56,6 +56,7 @@ class DjangoTasks(Tasks):
         set_up_django()
         if apps.ready:
             discover()
+            import_views()
         if self._backends:
             self._backends.register()
         if not self._tasks:

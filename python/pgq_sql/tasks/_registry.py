@@ -146,8 +146,12 @@ class Tasks(TaskRegistry):
         def register(function: Callable[..., Any]) -> Any:
             if not (key := name or getattr(function, "__name__", "")):
                 raise TypeError(f"a {type(function).__name__} has no name; pass name=")
-            if key in self._tasks:
-                raise InvalidArgument(f"task {key} is already registered", hint="Pass name=.")
+            if known := self._tasks.get(key):
+                raise InvalidArgument(
+                    f"task {key} is already registered",
+                    detail=f"the first is in module {known.__module__}",
+                    hint="Pass name=.",
+                )
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
             self._tasks[key] = Task(self, key, consumer, defaults)
             return self._tasks[key]

@@ -56,3 +56,23 @@ def test_an_enqueue_says_how_to_correct_a_mistake(project):
         with pytest.raises(TypeError, match=r"write task.prepare.*for a Django task"):
             tasks.schedule(typed, cron="@daily")
     """)
+
+
+def test_a_worker_finds_the_tasks_of_views_without_the_checks_and_explains_others(project):
+    project.write("settings.py", 'ROOT_URLCONF = "urls"')
+    project.write("urls.py", "import shop.views\nurlpatterns = []")
+    project.write("shop/views.py", TASKS)
+    project.script("""
+        import pytest
+        from pgq_sql import InvalidArgument
+        from shop.views import tasks, typed
+
+        tasks.create_queues()
+        typed.enqueue()
+        tasks.task("elsewhere")(lambda: None).enqueue()
+        with pytest.raises(InvalidArgument, match="the first is in module shop.views"):
+            tasks.task("typed")(lambda: None)
+    """)
+    done = project.manage("pgq", "worker", "--until-idle", "--skip-checks")
+    assert "acked 1," in done.stdout + done.stderr
+    assert "check that it imports the task's module" in done.stderr

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from importlib import import_module
 from inspect import unwrap
 from types import ModuleType
 from typing import Any
 
-from django.conf import settings
-
 from ...tasks import Task, current_job
 from ...worker import Consumer
+from .._discovery import import_views
 from .._registry import tasks
 from ._api import InvalidTask, base, task_backends
 from ._jobs import Codec, alias_in
@@ -76,9 +74,7 @@ class FromSettings:
         """Register the tasks that views import, and those that are defined for other backends."""
         if not (backends := list(configured().values())):
             return
-        # Django has no rule for where tasks are defined, but views import those that they enqueue.
-        if urls := getattr(settings, "ROOT_URLCONF", None):
-            import_module(urls)
+        import_views()
         # `Task.using` can send any task to these backends.
         if len(backends) < len(task_backends.settings):
             for task in _imported_tasks():
