@@ -3794,6 +3794,10 @@ declare
     "payload_has": ["object", "array", "string", "number", "boolean"],
     "headers_has": ["object"],
     "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number"],
     "external_id": ["string"],
     "task": ["string"],
     "group_key": ["string"],
@@ -3820,6 +3824,18 @@ begin
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
     elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e
+        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
     elsif key = 'state' then
@@ -15481,11 +15497,13 @@ comment on function suspend is
 -- Raises: nothing.
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
 --         traceback. An id is a UUID, a hexadecimal word, or a word with two runs of digits.
+--         The result is null if there is no message. It has no trailing white space, which a user
+--         could not copy from a table.
 create or replace function _error_pattern(error text)
 returns text
 language sql
 immutable
-return left(regexp_replace(
+return nullif(rtrim(left(regexp_replace(
   left(split_part(ltrim(
     case when starts_with(error collate "C", 'Traceback (')
       then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
@@ -15494,9 +15512,21 @@ return left(regexp_replace(
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
-  '#', 'g'), 200);
+  '#', 'g'), 200), E' \t\r'), '');
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+-- _filter_ids: returns the ids that a filter lists, or null if it has no key `ids`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _filter_ids(filter jsonb)
+returns bigint[]
+language sql
+immutable
+return translate(filter ->> 'ids', '[]', '{}')::bigint[];
+
+comment on function _filter_ids is 'Private: returns the ids that a filter lists, or null if it has no key `ids`.';
 
 -- _filter_sources: returns the tables that can hold jobs in the states that a filter selects.
 --
@@ -15517,6 +15547,45 @@ return case
 end;
 
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
+
+-- _is_dead_letter: returns whether a payload is that of a dead letter.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_dead_letter(payload jsonb)
+returns boolean
+language sql
+immutable
+return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' is not null;
+
+comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
+
+-- _linked_children: returns the ids of a job's first n children after an id, in id order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
+create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id from link l
+    where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
+    order by -l.on_id desc
+    limit n);
+end
+$$;
+
+comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
 -- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
 -- result includes the first n by id, and can include others. A null n returns all.
@@ -15543,15 +15612,31 @@ declare
   wanted integer := n;
   scan record;
   source text;
-  indexed bigint[];
+  parent constant bigint := filter ->> 'parent_id';
+  indexed bigint[] := coalesce(
+    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
   -- Matches from an index count towards n once the scan by id has passed them.
   ahead bigint[] := '{}'::bigint[];
 begin
-  if filter ->> 'external_id' is not null then
+  if indexed is not null then
     return query
     select s.job_id, s.job_state
-    from _scan_jobs(filter, _jobs_with_external_id(filter ->> 'external_id')) s
+    from _scan_jobs(filter, indexed) s
     where s.matches and s.job_id > last_id;
+    return;
+  end if;
+  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
+    while n is null or wanted > 0 loop
+      indexed := _linked_children(parent, last_id, step);
+      for job_id, job_state in
+        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
+      loop
+        wanted := wanted - 1;
+        return next;
+      end loop;
+      last_id := indexed[step];
+      exit when last_id is null;
+    end loop;
     return;
   end if;
   while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop
@@ -15727,6 +15812,10 @@ declare
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_parent constant bigint := filter ->> 'parent_id';
+  only_pattern constant text := filter ->> 'error_pattern';
+  only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
@@ -15743,16 +15832,17 @@ begin
         when j.run_at > clock then 'scheduled'
         else 'ready'
       end as state,
-      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
-      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
-      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -15793,12 +15883,25 @@ begin
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
       and (only_ids is null or s.id = any (only_ids))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
       and (only_task is null or only_task = coalesce(s.headers -> 'task',
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- This comes last, because it costs the most.
+      and (only_pattern is null or case
+        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when s.source = 'job' and _is_dead_letter(s.payload)
+          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
+        else false
+      end)
   from scanned s;
 end
 $$;
@@ -16150,7 +16253,9 @@ $$;
 comment on function find_jobs is
   'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
   'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
-  'external_id, '
+  'ids (an array of at most 1,000), parent_id, external_id, '
+  'error_pattern and reason (of a dead job or dead letter, as count_dead_by_error returns them; '
+  'the empty pattern stands for null), '
   'task (the header of that name, or a dead letter''s original one), '
   'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
   'last error or of a dead letter''s original error), and older_than and newer_than (intervals '

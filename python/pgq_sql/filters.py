@@ -16,15 +16,23 @@ class JobFilter(TypedDict, total=False):
     substring of the last error or of a dead letter's original error. `older_than` and `newer_than`
     test the time since the enqueue. `task` must equal the header `task`, or a dead letter's
     original one.
+
+    `error_pattern` and `reason` select the dead jobs and dead letters that `count_dead_by_error`
+    counts under these values; the pattern "" stands for None. `ids` has at most 1,000 elements.
+    These three keys and `parent_id` require schema release 0003.
     """
 
     queue: str
     state: State | list[State]
+    ids: list[int]
+    parent_id: int
     external_id: str | UUID
     task: str
     payload_has: object
     headers_has: object
     error_has: str
+    error_pattern: str
+    reason: str
     group_key: str
     worker: str
     older_than: timedelta

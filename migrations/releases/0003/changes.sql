@@ -741,6 +741,79 @@ begin
 end
 $$;
 
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number"],
+    "external_id": ["string"],
+    "task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e
+        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_filter(null, coalesce(s, 'null'))
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
 create or replace function _check_job_option(name text, value jsonb)
 returns void
 language plpgsql
@@ -1746,6 +1819,21 @@ $$;
 
 comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
 
+create or replace function _error_pattern(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(regexp_replace(
+  left(split_part(ltrim(
+    case when starts_with(error collate "C", 'Traceback (')
+      then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
+      else error
+    end, E' \r\n'), E'\n', 1), 1000),
+  '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
+  '#', 'g'), 200), E' \t\r'), '');
+
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
 language plpgsql
@@ -2374,6 +2462,14 @@ begin
   return holder;
 end
 $$;
+
+create or replace function _filter_ids(filter jsonb)
+returns bigint[]
+language sql
+immutable
+return translate(filter ->> 'ids', '[]', '{}')::bigint[];
+
+comment on function _filter_ids is 'Private: returns the ids that a filter lists, or null if it has no key `ids`.';
 
 create or replace function _fire_due_schedules(
   n integer,
@@ -3438,6 +3534,14 @@ $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
 
+create or replace function _is_dead_letter(payload jsonb)
+returns boolean
+language sql
+immutable
+return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' is not null;
+
+comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
+
 create or replace function _is_valid_external_id(value jsonb)
 returns boolean
 language sql
@@ -3640,6 +3744,28 @@ immutable
 return nullif(j.lease_until, j.enqueued_at);
 
 comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
+
+create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id from link l
+    where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
+    order by -l.on_id desc
+    limit n);
+end
+$$;
+
+comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
@@ -3868,6 +3994,87 @@ begin
     end if;
   end if;
   perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
+
+create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
+returns table (job_id bigint, job_state text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+  sources text[] := _filter_sources(filter);
+  last_id bigint := coalesce(after, 0);
+  step integer := 250;
+  whole_queue boolean := filter ->> 'queue' is not null;
+  wanted integer := n;
+  scan record;
+  source text;
+  parent constant bigint := filter ->> 'parent_id';
+  indexed bigint[] := coalesce(
+    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
+  -- Matches from an index count towards n once the scan by id has passed them.
+  ahead bigint[] := '{}'::bigint[];
+begin
+  if indexed is not null then
+    return query
+    select s.job_id, s.job_state
+    from _scan_jobs(filter, indexed) s
+    where s.matches and s.job_id > last_id;
+    return;
+  end if;
+  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
+    while n is null or wanted > 0 loop
+      indexed := _linked_children(parent, last_id, step);
+      for job_id, job_state in
+        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
+      loop
+        wanted := wanted - 1;
+        return next;
+      end loop;
+      last_id := indexed[step];
+      exit when last_id is null;
+    end loop;
+    return;
+  end if;
+  while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop
+    select count(*) < step as complete, max(s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and s.job_id > last_id) as ids,
+      array_agg(s.job_state) filter (where s.matches and s.job_id > last_id) as states
+    into scan
+    from _scan_jobs(
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s;
+    if whole_queue and not scan.complete then
+      whole_queue := false;
+      continue;
+    end if;
+    return query select * from unnest(scan.ids, scan.states);
+    wanted := wanted - coalesce(cardinality(scan.ids), 0);
+    exit when scan.complete or wanted <= 0;
+    last_id := scan.last_id;
+
+    foreach source in array sources loop
+      indexed := _search_payload_index(source, filter -> 'payload_has', step);
+      if indexed is null and source = 'job' and filter ->> 'state' is not null then
+        indexed := _search_state_index(filter, step);
+      end if;
+      continue when indexed is null or cardinality(indexed) = step;
+      for job_id, job_state in
+        select s.job_id, s.job_state
+        from _scan_jobs(filter, indexed, sources => array[source]) s
+        where s.matches and s.job_id > last_id
+      loop
+        ahead := ahead || job_id;
+        return next;
+      end loop;
+      sources := array_remove(sources, source);
+    end loop;
+    step := least(2 * step, 1000000);
+    whole_queue := filter ->> 'queue' is not null;
+  end loop;
 end
 $$;
 
@@ -5836,6 +6043,10 @@ declare
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_parent constant bigint := filter ->> 'parent_id';
+  only_pattern constant text := filter ->> 'error_pattern';
+  only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
@@ -5852,16 +6063,17 @@ begin
         when j.run_at > clock then 'scheduled'
         else 'ready'
       end as state,
-      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
-      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
-      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -5902,12 +6114,25 @@ begin
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
       and (only_ids is null or s.id = any (only_ids))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
       and (only_task is null or only_task = coalesce(s.headers -> 'task',
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- This comes last, because it costs the most.
+      and (only_pattern is null or case
+        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when s.source = 'job' and _is_dead_letter(s.payload)
+          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
+        else false
+      end)
   from scanned s;
 end
 $$;
@@ -8731,6 +8956,17 @@ begin
       select count(*) from subscription s where s.queue_id = any (queue_ids))))::text;
 end
 $$;
+
+comment on function find_jobs is
+  'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
+  'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
+  'ids (an array of at most 1,000), parent_id, external_id, '
+  'error_pattern and reason (of a dead job or dead letter, as count_dead_by_error returns them; '
+  'the empty pattern stands for null), '
+  'task (the header of that name, or a dead letter''s original one), '
+  'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
+  'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
+  'since the enqueue). Unknown keys and null values are rejected. Errors: JQ001, JQ005, 22023.';
 
 create or replace function get_external_ids(job_id bigint)
 returns text[]

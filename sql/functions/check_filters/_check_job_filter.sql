@@ -16,6 +16,10 @@ declare
     "payload_has": ["object", "array", "string", "number", "boolean"],
     "headers_has": ["object"],
     "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number"],
     "external_id": ["string"],
     "task": ["string"],
     "group_key": ["string"],
@@ -42,6 +46,18 @@ begin
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
     elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e
+        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
     elsif key = 'state' then

@@ -4,11 +4,13 @@
 -- Raises: nothing.
 -- Notes:  The message is the first line, or the first unindented line after the heading of a Python
 --         traceback. An id is a UUID, a hexadecimal word, or a word with two runs of digits.
+--         The result is null if there is no message. It has no trailing white space, which a user
+--         could not copy from a table.
 create or replace function _error_pattern(error text)
 returns text
 language sql
 immutable
-return left(regexp_replace(
+return nullif(rtrim(left(regexp_replace(
   left(split_part(ltrim(
     case when starts_with(error collate "C", 'Traceback (')
       then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
@@ -17,4 +19,4 @@ return left(regexp_replace(
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
-  '#', 'g'), 200);
+  '#', 'g'), 200), E' \t\r'), '');

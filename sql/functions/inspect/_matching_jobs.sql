@@ -23,15 +23,31 @@ declare
   wanted integer := n;
   scan record;
   source text;
-  indexed bigint[];
+  parent constant bigint := filter ->> 'parent_id';
+  indexed bigint[] := coalesce(
+    _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
   -- Matches from an index count towards n once the scan by id has passed them.
   ahead bigint[] := '{}'::bigint[];
 begin
-  if filter ->> 'external_id' is not null then
+  if indexed is not null then
     return query
     select s.job_id, s.job_state
-    from _scan_jobs(filter, _jobs_with_external_id(filter ->> 'external_id')) s
+    from _scan_jobs(filter, indexed) s
     where s.matches and s.job_id > last_id;
+    return;
+  end if;
+  if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
+    while n is null or wanted > 0 loop
+      indexed := _linked_children(parent, last_id, step);
+      for job_id, job_state in
+        select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
+      loop
+        wanted := wanted - 1;
+        return next;
+      end loop;
+      last_id := indexed[step];
+      exit when last_id is null;
+    end loop;
     return;
   end if;
   while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop

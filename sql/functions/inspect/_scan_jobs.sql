@@ -36,6 +36,10 @@ declare
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_parent constant bigint := filter ->> 'parent_id';
+  only_pattern constant text := filter ->> 'error_pattern';
+  only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
   only_worker constant text := filter ->> 'worker';
@@ -52,16 +56,17 @@ begin
         when j.run_at > clock then 'scheduled'
         else 'ready'
       end as state,
-      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
-      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
-      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -102,12 +107,25 @@ begin
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
       and (only_ids is null or s.id = any (only_ids))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
       and (only_task is null or only_task = coalesce(s.headers -> 'task',
         case s.payload ->> 'schema'
           when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
         end))
       and (headers_has is null or s.headers @> headers_has)
       and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- This comes last, because it costs the most.
+      and (only_pattern is null or case
+        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when s.source = 'job' and _is_dead_letter(s.payload)
+          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
+        else false
+      end)
   from scanned s;
 end
 $$;

@@ -18,7 +18,9 @@ $$;
 comment on function find_jobs is
   'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
   'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
-  'external_id, '
+  'ids (an array of at most 1,000), parent_id, external_id, '
+  'error_pattern and reason (of a dead job or dead letter, as count_dead_by_error returns them; '
+  'the empty pattern stands for null), '
   'task (the header of that name, or a dead letter''s original one), '
   'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
   'last error or of a dead letter''s original error), and older_than and newer_than (intervals '

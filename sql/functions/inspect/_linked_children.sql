@@ -1,0 +1,24 @@
+-- _linked_children: returns the ids of a job's first n children after an id, in id order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
+create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+begin
+  return array(
+    select l.on_id from link l
+    where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
+    order by -l.on_id desc
+    limit n);
+end
+$$;
