@@ -26,6 +26,9 @@ sys.meta_path[:] = [
 PERIODS = {"15m": (15, 1), "1h": (60, 1), "6h": (360, 10), "24h": (1440, 30)}
 """The length and the step of each period, in minutes."""
 
+_TOTALS = ("completed", "retried", "dead")
+"""These columns grow until a step ends. The last step has not ended, so their lines omit it."""
+
 
 def activity(request: Request, queue: str | None = None) -> Row:
     """Return the template values for the charts of one queue or of all queues."""
@@ -70,6 +73,8 @@ def _draw(
 ) -> Markup | None:
     """Return an SVG element with a line for each column, or None if nothing was measured."""
     series = {column: [_number(getattr(point, column)) for point in points] for column in lines}
+    for column in series.keys() & _TOTALS:
+        series[column][-1] = None
     known = [value for values in series.values() for value in values if value is not None]
     if not known:
         return None

@@ -15,6 +15,7 @@ from functools import partial
 import psycopg
 
 from .. import errors
+from .._controls import escape_message
 from .._db._conninfo import Connection, Pool
 from ..client import Client
 from ..client._internal import Source, database_of, queue_transaction
@@ -37,6 +38,7 @@ _STATUS = {
 }
 
 log = logging.getLogger("pgq_sql.web")
+log.addFilter(escape_message)
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
+from .._controls import CONTROLS, escaped
 from . import _format
 from ._actions import OUTCOMES
 
@@ -24,6 +25,9 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
+_MARKUP_OR_CONTROLS = re.compile(
+    rf"(<textarea[^<]*|<[^>]*>)|(?![\t\n\r]){CONTROLS.pattern.removesuffix('+')}"
+)
 
 
 def url(request: Request, path: str, /, **parameters: object) -> str:
@@ -49,7 +53,16 @@ def render(
         here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
         outcomes=list(_outcomes(request)),
     )
-    return HTMLResponse(page, status)
+    return HTMLResponse(_show_controls(page), status)
+
+
+def _show_controls(page: str) -> str:
+    """Escape the control characters in a page's text, except for tabs and line breaks.
+
+    Attributes and text areas are unchanged, so that a form submits the original value. Only markup
+    contains angle brackets, because the templates escape all values.
+    """
+    return _MARKUP_OR_CONTROLS.sub(lambda found: found[1] or escaped(found[0]), page)
 
 
 def error_page(request: Request, status: int, message: str) -> Response:

@@ -201,6 +201,8 @@ def test_filters_and_charts_have_exact_numbers(web, client, conn):
     found = web.get("/jobs?payload_has=0.10000000000000000001").text
     assert re.findall(r'id="job-(\d+)', found) == ["2"]
     client.report_worker("w", ["q"], counts={"q": {"completed": 1_234_567}})
+    assert "<strong>1,234,567</strong>" in web.get("/queue?name=q").text
+    conn.execute("update pgq_sql.queue_minute set minute = minute - interval '5 min'")
     assert "<title>1,234,567 at " in web.get("/queue?name=q").text
 
 
