@@ -15,7 +15,6 @@ from functools import partial
 import psycopg
 
 from .. import errors
-from .._controls import escape_message
 from .._db._conninfo import Connection, Pool
 from ..client import Client
 from ..client._internal import Source, database_of, queue_transaction
@@ -38,7 +37,6 @@ _STATUS = {
 }
 
 log = logging.getLogger("pgq_sql.web")
-log.addFilter(escape_message)
 
 
 @dataclass(frozen=True)

@@ -87,11 +87,6 @@ def headline(error: str) -> str:
     return re.sub(r"\ATraceback \(.*(?:\n .*)*\n", "", error).strip().partition("\n")[0][:200]
 
 
-def longest(texts: list[str]) -> str:
-    """Return the longest text."""
-    return max(texts, key=len)
-
-
 def json(text: str | None) -> str:
     """Indent the text of a jsonb value. It is not parsed, so numbers keep every digit."""
     depth = 0
@@ -110,4 +105,4 @@ def json(text: str | None) -> str:
     return _JSON_TOKEN.sub(indent, text[:MAX_JSON]) + rest
 
 
-FILTERS: list[Callable[..., object]] = [show, duration, jobs, counts, headline, longest, json]
+FILTERS: list[Callable[..., object]] = [show, duration, jobs, counts, headline, json]

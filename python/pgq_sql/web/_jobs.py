@@ -12,13 +12,24 @@ from starlette.responses import Response
 
 from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
-from ..errors import InvalidArgument, QueueNotFound, VersionMismatch
+from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
 from . import _filter, _format
 from ._actions import offered
 from ._database import describe
 from ._graph import related_jobs
-from ._queries import BOUND, PAGE, Row, client_of, integer, page_by_key, page_by_position, select
+from ._queries import (
+    BOUND,
+    PAGE,
+    Row,
+    client_of,
+    has_release,
+    integer,
+    page_by_key,
+    page_by_position,
+    queue_names,
+    select,
+)
 from ._render import redirect, render
 
 _JSON_COLUMNS = ("payload", "headers", "progress", "result", "details")
@@ -50,14 +61,20 @@ def search(request: Request) -> Response:
     given = _filter.conditions(request)
     after = integer("after", request.query_params.get("after", "0"))
     page = partial(
-        render, request, "jobs", given=given, inputs=_filter.inputs(request), states=get_args(State)
+        render,
+        request,
+        "jobs",
+        given=given,
+        inputs=_filter.inputs(request),
+        states=get_args(State),
+        queue_names=queue_names(request),
     )
     try:
         job_filter = _filter.as_json(request)
         columns = _columns(request, "find_jobs", _PREVIEW)
         source = "{schema}.find_jobs(%(filter)s::jsonb, %(after)s::bigint, %(n)s::integer)"
         rows = select(request, columns, source, filter=job_filter, after=after, n=PAGE + 1)
-    except (HTTPException, InvalidArgument, QueueNotFound) as error:
+    except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
         problem = error.detail if isinstance(error, HTTPException) else describe(error)[1]
         return page(status=400, live=False, problem=problem, next=None)
     jobs, following = page_by_key(rows, "job_id")
@@ -122,4 +139,14 @@ def dead(request: Request) -> Response:
     bound = BOUND if queue else _DEAD_PER_QUEUE
     counts = client_of(request).count_dead_by_error(queue, bound=bound)
     groups, following = page_by_position(request, counts)
-    return render(request, "dead", queue=queue, groups=groups, next=following, bound=bound)
+    return render(
+        request,
+        "dead",
+        queue=queue,
+        queue_names=queue_names(request),
+        groups=groups,
+        next=following,
+        bound=bound,
+        can_select=has_release(request, "0003"),
+        no_error=_filter.NO_ERROR,
+    )

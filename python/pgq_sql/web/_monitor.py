@@ -14,7 +14,16 @@ from .._sql_interface import FUNCTIONS
 from ..models import QueueState
 from ..words import Severity
 from ._charts import activity
-from ._queries import BOUND, PAGE, Row, client_of, page_by_key, page_by_position, select
+from ._queries import (
+    BOUND,
+    PAGE,
+    Row,
+    client_of,
+    page_by_key,
+    page_by_position,
+    queue_names,
+    select,
+)
 from ._render import redirect, render
 
 OVERVIEW_QUEUES = 10
@@ -67,7 +76,8 @@ def overview(request: Request) -> Response:
 def queues(request: Request) -> Response:
     """List queues by name."""
     after, search = (request.query_params.get(name, "") for name in ("after", "search"))
-    return render(request, "queues", **_queue_page(request, PAGE, after, search))
+    values = _queue_page(request, PAGE, after, search)
+    return render(request, "queues", queue_names=queue_names(request), **values)
 
 
 def queue(request: Request) -> Response:

@@ -26,6 +26,11 @@ def client_of(request: Request) -> Client:
     return client
 
 
+def has_release(request: Request, release: str) -> bool:
+    """Return whether the schema is at this release or a later one."""
+    return client_of(request).schema_version() >= release
+
+
 def select(
     request: Request,
     columns: Sequence[str],
@@ -42,6 +47,12 @@ def select(
         rows = database.run(conn, database.statements.fill(query), values).fetchall()
     names = [column.split()[-1] for column in columns]
     return [dict(zip(names, row, strict=True)) for row in rows]
+
+
+def queue_names(request: Request) -> list[str]:
+    """Return the names that a field for a queue suggests."""
+    source = "{schema}.queues order by queue limit %(n)s::integer"
+    return [row["queue"] for row in select(request, ["queue"], source, n=BOUND)]
 
 
 def integer(name: str, text: str) -> int:
