@@ -1,8 +1,8 @@
 """Compare the instructions that the hot paths execute in the working tree and in a Git revision.
 
 Each schema runs the same prepared statements in `postgres --single` under callgrind, one per
-transaction. The counts do not depend on the load of the machine. The result is the lowest of a
-call's counts, which leaves out the work that depends on time, such as a claim's maintenance.
+transaction. The queue's clock is stopped, so the counts do not depend on the load of the machine.
+The result is the lowest of a call's counts, which leaves out the maintenance in a first claim.
 """
 
 from __future__ import annotations
@@ -25,26 +25,52 @@ CALLS = 11
 WARM_UP = 7
 """The first calls of each kind are not counted, because PostgreSQL plans them again."""
 EXTERNAL_ID = "jsonb_build_object('external_id', $1::text)"
+HUNDRED = "array_fill('{}'::jsonb, '{100}')"
 
-# Each call gets its number as $1. The calls of one mapping take turns. The jobs of `plain` have the
-# ids from 1, and those of `group` follow them.
+
+def job(phase: int) -> str:
+    """Return the id and token of a call's job, from one of the first phases, counted from 0."""
+    return f"$1 + {phase * CALLS}, 1"
+
+
+def batch(phase: int) -> str:
+    """Return the ids and tokens of a call's 100 jobs, from one of the phases that follow those."""
+    last = f"$1 * 100 + {(5 + phase * 100) * CALLS}"
+    return f"array(select generate_series({last} - 99, {last})), array_fill(1::bigint, '{{100}}')"
+
+
+# Each call gets its number as $1. The calls of one mapping take turns. Those with an empty name are
+# not counted.
 PHASES = (
     {"enqueue": "enqueue('plain')"},
     {"enqueue, group": "enqueue('group', group_key => ($1 % 5)::text)"},
+    {"": "enqueue('plain')"},
+    {"": "enqueue('kept')"},
+    {"": "enqueue('kept')"},
+    {"enqueue_many of 100": f"enqueue_many('plain', {HUNDRED})"},
+    {"": f"enqueue_many('plain', {HUNDRED})"},
+    {"": f"enqueue_many('kept', {HUNDRED})"},
     {"enqueue, dedup key": "enqueue('other', dedup_key => $1::text)"},
     {"enqueue, held dedup key": "enqueue('other', dedup_key => $1::text)"},
     {"enqueue, replace": "enqueue('other', dedup_key => $1::text, dedup_mode => 'replace')"},
     {"enqueue, run options": "enqueue('other', max_attempts => 3, retry_delay => '1 s')"},
     {"enqueue, external id": f"enqueue('other', options => {EXTERNAL_ID})"},
-    {"enqueue_many of 100": "enqueue_many('other', array_fill('{}'::jsonb, '{100}'))"},
-    {"claim": "claim('plain', 'w')", "ack": "ack($1, 1)"},
-    {"claim, group": "claim('group', 'w')", "ack, group": f"ack($1 + {CALLS}, 1)"},
+    {"claim": "claim('plain', 'w')", "ack": f"ack({job(0)})"},
+    {"claim, group": "claim('group', 'w')", "ack, group": f"ack({job(1)})"},
+    {"claim, own timeout": "claim('plain', 'w', 1, '1 min')", "": f"ack({job(2)})"},
+    {"": "claim('kept', 'w')", "ack, history": f"ack({job(3)})"},
+    {"": "claim('kept', 'w')", "first heartbeat": f"heartbeat({job(4)})"},
+    {"later heartbeat": f"heartbeat({job(4)})", "": f"ack({job(4)})"},
+    {"claim of 100": "claim('plain', 'w', 100)", "ack_many of 100": f"ack_many({batch(0)})"},
+    {"claim of 100, own timeout": "claim('plain', 'w', 100, '1 min')", "": f"ack_many({batch(1)})"},
+    {"": "claim('kept', 'w', 100)", "ack_many of 100, history": f"ack_many({batch(2)})"},
 )
-# With the real clock, a slow call can cross into the next time bucket and take the longer path.
+# With a running clock, a slow call would run maintenance or cross into the next time bucket.
 SETUP = b"""
-create or replace function pgq_sql._now() returns timestamptz return statement_timestamp();
+create or replace function pgq_sql._now() returns timestamptz return timestamptz '2030-01-01 UTC';
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
-from unnest('{plain,group,other}'::text[]) name;"""
+from unnest('{plain,group,other}'::text[]) name;
+select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');"""
 
 
 def statements() -> Iterator[tuple[str | None, str]]:

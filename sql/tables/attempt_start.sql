@@ -1,7 +1,8 @@
 -- attempt_start: when attempts started, for the jobs whose own row does not show it.
 --
 -- Most attempts have no row, because their start follows from the end of the lease; see
--- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later.
+-- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later,
+-- in a sweep or when another row is inserted.
 create table attempt_start (
   job_id bigint not null,
   token bigint not null,

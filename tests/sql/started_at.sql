@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(36);
+select plan(44);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -55,14 +55,20 @@ from get_job(pg_temp.id('b'));
 
 select enqueue('custom', '"f"'), pg_temp.put_group('g', 'g', 'group');
 select claim('custom', 'w', 1, '7 s'), claim_group('group', 'w', 1, '7 s'), pg_temp.second(205);
-select is(pg_temp.starts('f g'), '200 200', 'claimed with another timeout');
-select pg_temp.settle('ack', 'f g');
-select is(pg_temp.starts('f g'), '200 200', 'and done');
+select is(pg_temp.starts('f g'), '- -', 'unknown after a claim with another timeout');
+select is_empty(
+  'select from attempt_start s join job j on j.id = s.job_id', 'which stores nothing for a job');
+select pg_temp.settle('heartbeat', 'f', $$, '1 hour'$$), pg_temp.settle('ack', 'f g');
+select is(pg_temp.starts('f g'), '- -', 'also after a heartbeat or an ack');
+select enqueue('custom', '"n"');
+select claim('custom', 'w', 1, '1 day');
+select pg_temp.settle('ack', 'n');
+select is(pg_temp.starts('n'), '205', 'known if that timeout is a day');
 select enqueue('deadline', '"h"', options => '{"max_run_time": "5 s"}'), pg_temp.take('deadline');
 select is(pg_temp.starts('h'), '205', 'max_run_time has shortened the lease');
 select pg_temp.settle('ack', 'h'), enqueue('pop', '"i"');
 select count(*) from pop('pop');
-select is(pg_temp.starts('h i'), '205 205', 'done under max_run_time, and popped');
+select is(pg_temp.starts('h i'), '205 -', 'done under max_run_time, and popped');
 
 select create_queue('limit', max_running => 1, keep_done => '1 day', visibility_timeout => '30 s');
 select enqueue('limit', '"j"'), pg_temp.take('limit'), enqueue('limit', '"k"');
@@ -82,19 +88,51 @@ select is(pg_temp.starts('done dead running expired'), '250 - - -', 'and the sta
 select is_empty($$ select from attempt_start where job_id = pg_temp.id('running') $$,
   'a released lease stores no start');
 
+select pg_temp.second(400), enqueue('custom', '"o"'), pg_temp.take('custom');
+select pg_temp.settle('ack', 'o');
+select is(pg_temp.starts('o'), '400', 'a later plain claim in a queue that had other timeouts');
+
+select pg_temp.second(30000), pg_temp.swept();
+select is_empty('select from run_limit where token > 0', 'a sweep deletes the deadlines');
+select is(pg_temp.starts('a c e f h n'), '10 25 10 - 205 205', 'and keeps the starts');
+
+-- Runs a job every `seconds`, with a heartbeat, and never calls sweep.
+create function pg_temp.consume(first integer, seconds integer, timeout interval) returns void
+language plpgsql as $$
+declare
+  taken claimed_job;
+begin
+  for i in 0..39 loop
+    perform pg_temp.second(first + i * seconds), enqueue('steady');
+    select * into strict taken from claim('steady', 'w', 1, timeout);
+    perform heartbeat(taken.job_id, taken.token), ack(taken.job_id, taken.token);
+  end loop;
+end $$;
+select create_queue('steady'), nextval('job_id_seq') as first_id \gset
+create temp view periods as
+select c.* from custom_lease c join queue q on q.id = c.queue_id where q.name = 'steady';
+select pg_temp.consume(30000, 30, '10 s');
+select is(count(*), 1::bigint, 'a steady consumer has one period') from periods;
+select cmp_ok(count(*), '<=', 4::bigint, 'and heartbeats delete the starts of ended jobs')
+from attempt_start where job_id > :first_id;
+select pg_temp.consume(32000, 300, '10 s');
+select cmp_ok(count(*), '<=', 16::bigint, 'an occasional one has a limited number') from periods;
+select is(min(ends_from), now() + '30010 s', 'which still cover the first lease') from periods;
+select drop_queue('steady');
+select is_empty(
+  'select from custom_lease where queue_id not in (select id from queue where current)',
+  'drop_queue deletes them');
+
 -- Release 0002 renews a lease without recording its start.
-select enqueue('old', '"l"'), pg_temp.take('old'), pg_temp.second(270);
+select pg_temp.second(49990), enqueue('old', '"l"'), pg_temp.take('old'), pg_temp.second(50000);
 update job set lease_until = _now() + '30 s' where payload = '"l"';
 select setval('starts_known_from', date_part('epoch', _now())::bigint - 1);
 select is(pg_temp.starts('l'), '-', 'a lease from before the upgrade has no start');
 select pg_temp.settle('heartbeat', 'l'), pg_temp.settle('ack', 'l');
 select is(pg_temp.starts('l'), '-', 'and does not get one');
 select enqueue('old', '"m"'), pg_temp.take('old');
-select is(pg_temp.starts('m'), '270', 'a later one does');
+select is(pg_temp.starts('m'), '50000', 'a later one does');
 
-select pg_temp.second(30000), pg_temp.swept();
-select is(pg_temp.starts('a c f'), '10 25 200', 'sweeps keep the starts of stored jobs');
-select is_empty('select from attempt_start s, done_job d where d.id = s.job_id', 'and no others');
 select pg_temp.id('a') as a, pg_temp.second(90000) \gset
 select is(get_started_at(:a), null, 'expired history');
 select is(get_started_at(-1), null, 'an unknown job');
@@ -119,8 +157,8 @@ select is_empty($$ select from attempt_start where job_id = pg_temp.id('waited')
 
 select pg_temp.at(date_trunc('second', _now() + '2 s')::text), create_queue('edge');
 select setval('starts_known_from', date_part('epoch', _now())::bigint);
-select enqueue('edge', '"n"'), pg_temp.take('edge');
-select is(get_started_at(pg_temp.id('n')), _now(), 'starts are known from that very second');
+select enqueue('edge', '"edge"'), pg_temp.take('edge');
+select is(get_started_at(pg_temp.id('edge')), _now(), 'starts are known from that very second');
 
 select * from finish();
 rollback;

@@ -8,7 +8,8 @@ end $$;
 
 -- At the next downgrade.
 drop table if exists
-  attempt_start, group_sweep, moved_jobs, remote_subscription, schedule_declaration, schedule_owner;
+  attempt_start, custom_lease, group_sweep, moved_jobs, remote_subscription, schedule_declaration,
+  schedule_owner;
 drop sequence if exists last_sweep, starts_known_from, sweep_cursor;
 drop type if exists job_request;
 drop index if exists queue_former_name, queue_dead_letter, passed_over_queue;

@@ -51,16 +51,31 @@ create table if not exists attempt_start (
 );
 
 create index if not exists attempt_start_sweep on attempt_start (sweep_at);
+
+create table if not exists custom_lease (
+  queue_id bigint not null,
+  ends_from timestamptz not null,
+  ends_until timestamptz not null
+);
+
+create index if not exists custom_lease_queue on custom_lease (queue_id);
 create sequence if not exists starts_known_from;
 
 do $$
 declare
   storage constant "char" := (select relpersistence from pg_class where oid = 'job'::regclass);
+  added regclass;
 begin
-  if storage <> (select relpersistence from pg_class where oid = 'attempt_start'::regclass) then
-    execute format(
-      'alter table attempt_start set %s', case storage when 'u' then 'unlogged' else 'logged' end);
+  -- After a downgrade the table exists, and calls may still be using it.
+  if (select relreplident from pg_class where oid = 'custom_lease'::regclass) <> 'f' then
+    alter table custom_lease replica identity full;
   end if;
+  foreach added in array '{attempt_start, custom_lease}'::regclass[] loop
+    if storage <> (select relpersistence from pg_class where oid = added) then
+      execute format(
+        'alter table %s set %s', added, case storage when 'u' then 'unlogged' else 'logged' end);
+    end if;
+  end loop;
   if exists (select from queue) then
     perform setval('starts_known_from', date_part('epoch', clock_timestamp())::bigint + 60);
   end if;
@@ -130,7 +145,7 @@ begin
         ('moved_jobs', 'queue'), ('remote_subscription', 'subscription'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule'),
         ('group_sweep', 'group_cursor'), ('attempt_start', 'run_limit'),
-        ('starts_known_from', 'timeline')
+        ('custom_lease', 'run_limit'), ('starts_known_from', 'timeline')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

@@ -55,8 +55,9 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _start_custom_lease(_claim_grouped.visibility_timeout,
-            j.id, j.token, j.keep_done is not null, chosen.clock),
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

@@ -46,7 +46,9 @@ begin
   if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
     and visibility_timeout is null, false)
   then
-    perform _find_queue(queue);
+    if target.id is null then
+      perform _find_queue(queue);
+    end if;
     perform _check_lease('visibility_timeout', visibility_timeout);
     visibility_timeout := _fixed_interval(visibility_timeout);
     if not coalesce(octet_length(worker) between 1 and 200, false) then
@@ -93,8 +95,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          _start_custom_lease(
-            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
+          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
+          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

@@ -1,9 +1,10 @@
 -- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
 -- whose job is no longer stored, and returns whether more may be due.
 --
--- Locks:  the rows of run_limit (SKIP LOCKED).
+-- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
 -- Raises: nothing.
 -- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
+--         If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -22,18 +23,29 @@ declare
     order by r.sweep_at
     limit n
     for update skip locked);
+  ended record;
 begin
   if cardinality(due) = 0 then
     return false;
   end if;
-  delete from run_limit r
-  where r.ctid = any (due)
-    and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
-    and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
-    and not exists (
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
+      and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
+      and not exists (
+        select from done_job d
+        where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d
-      where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
-      offset 0);
+      where d.id = r.job_id and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
   update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
   return cardinality(due) = n;
 end

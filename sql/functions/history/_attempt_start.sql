@@ -4,7 +4,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
---         at the attempt's deadline. Whatever gives a lease another end must call _record_start.
+--         at the attempt's deadline. Whatever gives a lease another end must call _record_start
+--         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.
 --         No job is claimed before run_at or enqueued_at, so they show whether release 0002 may
 --         have changed the lease.
 --         Call it as _history_row is called, so that the planner inlines it.
@@ -20,6 +21,12 @@ as $$
       from run_limit r where r.job_id = j.id and r.token = j.token),
     case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
         < pg_sequence_last_value('starts_known_from')) is not true
+      and j.worker <> 'pop'
+      and not exists (
+        select from custom_lease c
+        where c.queue_id = _queue_of(j.lane_id)
+          and j.lease_until between c.ends_from and c.ends_until
+        offset 0)
       then j.lease_until - coalesce(j.visibility_timeout,
         (select q.visibility_timeout from queue q where q.version = j.settings)) end),
     'infinity') end

@@ -6,6 +6,7 @@
 --         Like _watermark, it relies on the pinned search_path of the calling function.
 --         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
 --         run_at is the time at which a retry was due, and not the job's position in its group.
+--         _start_of_done calculates the start later, so that an ack reads no other table.
 create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
 returns setof done_job
 language sql
@@ -20,13 +21,14 @@ as $$
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
-      'started_at', s.started_at,
+      'lease_end', e.lease_until,
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
-      else jsonb_build_object('started_at', s.started_at)
+      when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
+      else jsonb_build_object(
+        'lease_end', e.lease_until, 'visibility_timeout', e.visibility_timeout)
     end
-  from _attempt_start(e) s
 $$;

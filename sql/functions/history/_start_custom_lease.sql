@@ -3,13 +3,12 @@
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  The function is strict, so other claims do not call it. pop acks its jobs at once, so
---         only those with history need a start.
+-- Notes:  Claims call this only if _note_custom_lease returns null. The function is strict, so
+--         claims without a timeout do not call it.
 create or replace function _start_custom_lease(
   visibility_timeout interval,
   job_id bigint,
   old_token bigint,
-  keeps_history boolean,
   clock timestamptz
 )
 returns interval
@@ -19,10 +18,8 @@ strict
 set search_path from current
 as $$
 begin
-  if keeps_history or current_setting(_setting_name('popping'), true) is distinct from 'on' then
-    perform _record_start(
-      job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
-  end if;
+  perform _record_start(
+    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
   return visibility_timeout;
 end
 $$;

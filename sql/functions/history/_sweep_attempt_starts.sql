@@ -1,9 +1,9 @@
 -- _sweep_attempt_starts: checks up to n rows of attempt_start, deletes those that are not the last
--- attempt of a live or dead job, and returns whether more may be due.
+-- attempt of a stored job, and returns whether more may be due.
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in both tables, so it finds a job that is moving between them.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -29,7 +29,8 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
-    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
+    and not exists (select from done_job d where d.id = s.job_id and d.token = s.token offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end

@@ -25,7 +25,7 @@ begin
     (select (
         select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
       from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
-    (select (d.restore_data ->> 'started_at')::timestamptz
+    (select _start_of_done(d)
       from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
 end
 $$;
@@ -34,5 +34,6 @@ comment on function get_started_at is
   'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
   'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
   'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
-  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
-  '0003 or up to a minute after it. Errors: 22023.';
+  'imported or moved dead job, for a popped job, possibly in a queue where claims pass their own '
+  'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
+  'up to a minute after it. Errors: 22023.';

@@ -24,7 +24,7 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start']),
+          'replacement_seq_seq', 'attempt_start', 'custom_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',

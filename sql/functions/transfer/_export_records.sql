@@ -91,6 +91,9 @@ begin
 
   return query
   select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress) || _json_field('result', d.result))::text
   from (

@@ -23,7 +23,7 @@ declare
 begin
   foreach relation in array '{done_job, dead_job, job, link, dedup, passed_over, throttle, mark,
     job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane, subscription,
-    attempt_start, schedule, queue_option, queue}'::regclass[]
+    attempt_start, custom_lease, schedule, queue_option, queue}'::regclass[]
   loop
     execute format('delete from %s', relation);
     perform setval(s.seqrelid, s.seqstart, false)

@@ -12,6 +12,7 @@ QUEUE_ROWS = {
     "key_cursor": ("mark", "_key_cursor_id(1), default, now(), 0, now(), 0, now(), now(), false"),
     "queue_option": ("queue_option", "1, 'group_order', '\"fifo\"'"),
     "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
+    "custom_lease": ("custom_lease", "1, now(), now()"),
     "passed_over": ("passed_over", "1, 'g'"),
 }
 JOB_ROWS = {

@@ -31,5 +31,5 @@ def test_only_a_claim_after_the_upgrade_has_a_start(empty_database):
         _install.migrate(empty_database)
         assert shown(old.job_id) is None
         client.enqueue("q")
-        (new,) = client.claim("q", "w", visibility_timeout=timedelta(hours=2))
+        (new,) = client.claim("q", "w", visibility_timeout=timedelta(days=1))
         assert shown(new.job_id) == client.get_started_at(new.job_id) == new.observed_at
