@@ -543,7 +543,8 @@ comment on column run_limit.sweep_at is 'When _sweep_run_limits next checks the 
 -- attempt_start: when attempts started, for the jobs whose own row does not show it.
 --
 -- Most attempts have no row, because their start follows from the end of the lease; see
--- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later.
+-- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later,
+-- in a sweep or when another row is inserted.
 create table attempt_start (
   job_id bigint not null,
   token bigint not null,
@@ -559,6 +560,26 @@ comment on column attempt_start.job_id is 'Id of the job.';
 comment on column attempt_start.token is 'Token of the attempt.';
 comment on column attempt_start.started_at is 'Database time at the claim, or null if unknown.';
 comment on column attempt_start.sweep_at is 'When _sweep_attempt_starts next checks the row.';
+
+-- custom_lease: the periods in which leases from claims with their own visibility_timeout end. The
+-- start of an attempt cannot be calculated from a lease that ends in such a period.
+--
+-- Periods may overlap. The index is not unique, so that no claim waits for another.
+create table custom_lease (
+  queue_id bigint not null,
+  ends_from timestamptz not null,
+  ends_until timestamptz not null
+);
+
+create index custom_lease_queue on custom_lease (queue_id);
+
+alter table custom_lease replica identity full;
+
+comment on table custom_lease is
+  'Periods in which a queue''s leases may have another length than their jobs'' timeouts.';
+comment on column custom_lease.queue_id is 'Id of the queue.';
+comment on column custom_lease.ends_from is 'Start of the period, inclusive.';
+comment on column custom_lease.ends_until is 'End of the period, inclusive.';
 
 -- starts_known_from: the Unix time, in seconds, from which every call maintains attempt_start. It
 -- is unset if the installation had no queue before release 0003.
@@ -986,8 +1007,8 @@ comment on column dead_job.blocks is
 --
 -- Each partition has its own primary key, because pg_restore --clean cannot drop an inherited one.
 --
--- Since release 0003, restore_data also has the key started_at, even for an acked job. A new
--- column, or a new comment, would need a lock on the table during the upgrade.
+-- Since release 0003, restore_data also has the keys that _start_of_done reads, even for an acked
+-- job. A new column, or a new comment, would need a lock on the table during the upgrade.
 --
 -- There is no check constraint, because each ack would parse it again.
 create table done_job (
@@ -4687,7 +4708,8 @@ comment on function _add_error_details is 'Private: stores details with a job''s
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A claim stores no start time. The lease ends one visibility timeout after the claim, or
---         at the attempt's deadline. Whatever gives a lease another end must call _record_start.
+--         at the attempt's deadline. Whatever gives a lease another end must call _record_start
+--         or _note_custom_lease. pop, whose worker label is 'pop', calls neither.
 --         No job is claimed before run_at or enqueued_at, so they show whether release 0002 may
 --         have changed the lease.
 --         Call it as _history_row is called, so that the planner inlines it.
@@ -4703,6 +4725,12 @@ as $$
       from run_limit r where r.job_id = j.id and r.token = j.token),
     case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
         < pg_sequence_last_value('starts_known_from')) is not true
+      and j.worker <> 'pop'
+      and not exists (
+        select from custom_lease c
+        where c.queue_id = _queue_of(j.lane_id)
+          and j.lease_until between c.ends_from and c.ends_until
+        offset 0)
       then j.lease_until - coalesce(j.visibility_timeout,
         (select q.visibility_timeout from queue q where q.version = j.settings)) end),
     'infinity') end
@@ -4847,6 +4875,43 @@ $$;
 
 comment on function _expiry_days is 'Private: returns the range of days (UTC) on which the rows of a history partition expire, or null if it is empty.';
 
+-- _history_row: returns the row of done_job that records an ended job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
+--         Like _watermark, it relies on the pinned search_path of the calling function.
+--         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
+--         run_at is the time at which a retry was due, and not the job's position in its group.
+--         _start_of_done calculates the start later, so that an ack reads no other table.
+create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
+returns setof done_job
+language sql
+stable
+as $$
+  select
+    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
+    case when e.attempt > 1 and e.lease_until is not null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
+      else coalesce(e.resume_at, e.run_at) end,
+    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
+    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
+    e.last_error, done_at, done_at + e.keep_done,
+    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
+      'lease_end', e.lease_until,
+      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
+      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
+      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
+      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
+      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
+      when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
+      else jsonb_build_object(
+        'lease_end', e.lease_until, 'visibility_timeout', e.visibility_timeout)
+    end
+$$;
+
+comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
+
 -- _link_dead_letter: ensures that a dead letter's error history has an entry of the job that died.
 --
 -- Locks:  none; the dead letter is new.
@@ -4880,6 +4945,72 @@ end
 $$;
 
 comment on function _link_dead_letter is 'Private: ensures that a dead letter''s error history has an entry of the job that died.';
+
+-- _note_custom_lease: ensures that custom_lease covers the leases of a claim with its own
+-- visibility_timeout, and returns that timeout. For a day or more it returns null instead, and the
+-- claim must call _start_custom_lease for each job.
+--
+-- Locks:  the queue's rows of custom_lease (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  The function is strict, so other claims do not call it. A period reaches one minute
+--         ahead, so a steady consumer writes once a minute. It replaces the periods near it, or all
+--         periods if the queue has 16. pop needs none, because _attempt_start knows its label.
+--         Test helpers claim for a day, and their jobs must have a start.
+create or replace function _note_custom_lease(
+  visibility_timeout interval,
+  queue_id bigint,
+  worker text,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+volatile
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  earliest timestamptz := clock + visibility_timeout;
+  latest timestamptz;
+begin
+  if visibility_timeout >= interval '1 day' then
+    return null;
+  end if;
+  perform from custom_lease c
+  where c.queue_id = queue_id and earliest between c.ends_from and c.ends_until;
+  if found or worker = 'pop' then
+    return visibility_timeout;
+  end if;
+
+  latest := earliest + interval '1 minute';
+  begin
+    with replaced as (
+      delete from custom_lease c
+      where c.ctid = any (array(
+        select x.ctid from custom_lease x
+        where x.queue_id = queue_id
+          and (x.ends_from <= latest and x.ends_until >= earliest - interval '1 minute'
+            or (select count(*) from custom_lease y where y.queue_id = queue_id) >= 16)
+        for update skip locked))
+      returning c.ends_from, c.ends_until
+    )
+    select least(earliest, min(r.ends_from)), greatest(latest, max(r.ends_until))
+    into earliest, latest
+    from replaced r;
+  exception when serialization_failure then
+    -- Another claim has replaced a period since this transaction's snapshot.
+    null;
+  end;
+  insert into custom_lease (queue_id, ends_from, ends_until) values (queue_id, earliest, latest);
+  return visibility_timeout;
+end
+$$;
+
+comment on function _note_custom_lease is 'Private: ensures that custom_lease covers the leases of a claim with its own visibility_timeout, and returns that timeout. For a day or more it returns null instead, and the claim must call _start_custom_lease for each job.';
 
 -- _record_errors: adds the current attempt of each job to its error history.
 --
@@ -4931,18 +5062,31 @@ comment on function _record_errors is 'Private: adds the current attempt of each
 
 -- _record_start: stores the start of an attempt, unless it is already stored. Null means unknown.
 --
--- Locks:  none. The caller has locked the job.
+-- Locks:  as _sweep_attempt_starts. The caller has locked the job, or the job has ended.
 -- Raises: nothing.
+-- Notes:  Each new row has two old ones checked, which limits the table's size without sweeps.
+--         Above READ COMMITTED, that check could cause a serialization failure.
+--         ON CONFLICT alone would wait for a transaction that has checked the existing row.
 create or replace function _record_start(job_id bigint, token bigint, started_at timestamptz)
 returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
   insert into attempt_start (job_id, token, started_at, sweep_at)
-  values (job_id, token, started_at, _now() + interval '1 minute')
+  select job_id, token, started_at, _now() + interval '1 minute'
+  where not exists (
+    select from attempt_start s
+    where s.job_id = _record_start.job_id and s.token = _record_start.token)
   on conflict do nothing;
+  if found and current_setting('transaction_isolation') = 'read committed' then
+    perform _sweep_attempt_starts(2);
+  end if;
 end
 $$;
 
@@ -4953,13 +5097,12 @@ comment on function _record_start is 'Private: stores the start of an attempt, u
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  The function is strict, so other claims do not call it. pop acks its jobs at once, so
---         only those with history need a start.
+-- Notes:  Claims call this only if _note_custom_lease returns null. The function is strict, so
+--         claims without a timeout do not call it.
 create or replace function _start_custom_lease(
   visibility_timeout interval,
   job_id bigint,
   old_token bigint,
-  keeps_history boolean,
   clock timestamptz
 )
 returns interval
@@ -4969,15 +5112,49 @@ strict
 set search_path from current
 as $$
 begin
-  if keeps_history or current_setting(_setting_name('popping'), true) is distinct from 'on' then
-    perform _record_start(
-      job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
-  end if;
+  perform _record_start(
+    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
   return visibility_timeout;
 end
 $$;
 
 comment on function _start_custom_lease is 'Private: records the start of an attempt whose claim has its own visibility_timeout, and returns that timeout.';
+
+-- _start_of_done: returns the start of the attempt in which a done or cancelled job ended, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An imported job has the start itself in restore_data. Any other has its last lease.
+create or replace function _start_of_done(ended done_job)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  leased job;
+begin
+  leased.lease_until := (ended.restore_data ->> 'lease_end')::timestamptz;
+  if leased.lease_until is null then
+    return (ended.restore_data ->> 'started_at')::timestamptz;
+  end if;
+  leased.id := ended.id;
+  leased.token := ended.token;
+  leased.lane_id := _lane_id(ended.queue_id);
+  leased.settings := ended.settings;
+  leased.run_at := ended.run_at;
+  leased.enqueued_at := ended.enqueued_at;
+  leased.worker := ended.worker;
+  leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
+  return (select s.started_at from _attempt_start(leased) s);
+end
+$$;
+
+comment on function _start_of_done is 'Private: returns the start of the attempt in which a done or cancelled job ended, or null.';
 
 -- _successor: returns the latest dead letter or replay that succeeds a job, or null. That job may
 -- have ended since.
@@ -5009,11 +5186,11 @@ $$;
 comment on function _successor is 'Private: returns the latest dead letter or replay that succeeds a job, or null. That job may have ended since.';
 
 -- _sweep_attempt_starts: checks up to n rows of attempt_start, deletes those that are not the last
--- attempt of a live or dead job, and returns whether more may be due.
+-- attempt of a stored job, and returns whether more may be due.
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in both tables, so it finds a job that is moving between them.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -5039,13 +5216,14 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
-    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
+    and not exists (select from done_job d where d.id = s.job_id and d.token = s.token offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
 
-comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a live or dead job, and returns whether more may be due.';
+comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a stored job, and returns whether more may be due.';
 
 -- _sweep_errors: checks up to n error histories, deletes those whose job is no longer stored, and
 -- returns whether more may be due.
@@ -5162,41 +5340,6 @@ end
 $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
-
--- _history_row: returns the row of done_job that records an ended job.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Call it in FROM with arguments that are not volatile, so that the planner inlines it.
---         Like _watermark, it relies on the pinned search_path of the calling function.
---         The JSON of a numeric, unlike that of a float, does not depend on extra_float_digits.
---         run_at is the time at which a retry was due, and not the job's position in its group.
-create or replace function _history_row(e job, outcome text, result jsonb, done_at timestamptz)
-returns setof done_job
-language sql
-stable
-as $$
-  select
-    e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
-    case when e.attempt > 1 and e.lease_until is not null then e.run_at
-      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
-      else coalesce(e.resume_at, e.run_at) end,
-    e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
-    e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
-    e.last_error, done_at, done_at + e.keep_done,
-    case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
-      'started_at', s.started_at,
-      'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
-      'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
-      'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
-      'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
-      'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
-      else jsonb_build_object('started_at', s.started_at)
-    end
-  from _attempt_start(e) s
-$$;
-
-comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
 
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
@@ -5860,9 +6003,10 @@ comment on function _store_run_limit is 'Private: gives jobs their own max_run_t
 -- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
 -- whose job is no longer stored, and returns whether more may be due.
 --
--- Locks:  the rows of run_limit (SKIP LOCKED).
+-- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
 -- Raises: nothing.
 -- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
+--         If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -5881,18 +6025,29 @@ declare
     order by r.sweep_at
     limit n
     for update skip locked);
+  ended record;
 begin
   if cardinality(due) = 0 then
     return false;
   end if;
-  delete from run_limit r
-  where r.ctid = any (due)
-    and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
-    and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
-    and not exists (
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
+      and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
+      and not exists (
+        select from done_job d
+        where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d
-      where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
-      offset 0);
+      where d.id = r.job_id and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
   update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
   return cardinality(due) = n;
 end
@@ -8810,6 +8965,8 @@ begin
     limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from custom_lease d where d.ctid = any (array(
+    select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
     select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
@@ -16497,7 +16654,7 @@ begin
     (select (
         select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
       from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
-    (select (d.restore_data ->> 'started_at')::timestamptz
+    (select _start_of_done(d)
       from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
 end
 $$;
@@ -16506,8 +16663,9 @@ comment on function get_started_at is
   'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
   'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
   'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
-  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
-  '0003 or up to a minute after it. Errors: 22023.';
+  'imported or moved dead job, for a popped job, possibly in a queue where claims pass their own '
+  'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
+  'up to a minute after it. Errors: 22023.';
 
 -- list_jobs: returns a page of jobs in id order.
 --
@@ -18469,7 +18627,7 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start']),
+          'replacement_seq_seq', 'attempt_start', 'custom_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -18696,7 +18854,9 @@ begin
     _set_started(0, _has_started(r.token)),
     _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
-    r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
+    r.group_key, r.last_error, r.done_at, r.keep_until,
+    -- Only an export by release 0002 has this key. The start does not follow from it here.
+    r.restore_data - 'lease_end', r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -19010,6 +19170,9 @@ begin
 
   return query
   select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress) || _json_field('result', d.result))::text
   from (
@@ -23387,8 +23550,9 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _start_custom_lease(_claim_grouped.visibility_timeout,
-            j.id, j.token, j.keep_done is not null, chosen.clock),
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -24090,7 +24254,9 @@ begin
   if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
     and visibility_timeout is null, false)
   then
-    perform _find_queue(queue);
+    if target.id is null then
+      perform _find_queue(queue);
+    end if;
     perform _check_lease('visibility_timeout', visibility_timeout);
     visibility_timeout := _fixed_interval(visibility_timeout);
     if not coalesce(octet_length(worker) between 1 and 200, false) then
@@ -24137,8 +24303,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          _start_custom_lease(
-            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
+          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
+          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),

@@ -141,7 +141,9 @@ begin
     _set_started(0, _has_started(r.token)),
     _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
-    r.group_key, r.last_error, r.done_at, r.keep_until, r.restore_data, r.headers,
+    r.group_key, r.last_error, r.done_at, r.keep_until,
+    -- Only an export by release 0002 has this key. The start does not follow from it here.
+    r.restore_data - 'lease_end', r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -405,6 +407,12 @@ as $$
       from run_limit r where r.job_id = j.id and r.token = j.token),
     case when (date_part('epoch', greatest(j.run_at, j.enqueued_at))
         < pg_sequence_last_value('starts_known_from')) is not true
+      and j.worker <> 'pop'
+      and not exists (
+        select from custom_lease c
+        where c.queue_id = _queue_of(j.lane_id)
+          and j.lease_until between c.ends_from and c.ends_until
+        offset 0)
       then j.lease_until - coalesce(j.visibility_timeout,
         (select q.visibility_timeout from queue q where q.version = j.settings)) end),
     'infinity') end
@@ -1097,8 +1105,9 @@ begin
         awaited = case when target.max_running is null then j.awaited else true end,
         worker = _claim_grouped.worker,
         lease_until = least(chosen.clock + coalesce(
-          _start_custom_lease(_claim_grouped.visibility_timeout,
-            j.id, j.token, j.keep_done is not null, chosen.clock),
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -1699,6 +1708,8 @@ begin
     limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from custom_lease d where d.ctid = any (array(
+    select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
     select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
@@ -2297,6 +2308,9 @@ begin
 
   return query
   select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
     || _json_field('payload', d.payload) || _json_field('headers', d.headers)
     || _json_field('progress', d.progress) || _json_field('result', d.result))::text
   from (
@@ -2785,15 +2799,16 @@ as $$
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
     e.last_error, done_at, done_at + e.keep_done,
     case when outcome = 'cancelled' then jsonb_strip_nulls(jsonb_build_object(
-      'started_at', s.started_at,
+      'lease_end', e.lease_until,
       'keep_done', e.keep_done, 'expires_in', e.expires_in, 'on_dead', e.on_dead,
       'visibility_timeout', e.visibility_timeout, 'retry_backoff', e.retry_backoff,
       'retry_factor', e.retry_factor::numeric, 'retry_delay', e.retry_delay,
       'retry_max_delay', e.retry_max_delay, 'retry_jitter', e.retry_jitter,
       'had_prerequisites', nullif(e.linked and e.children is distinct from 0, false)))
-      else jsonb_build_object('started_at', s.started_at)
+      when e.visibility_timeout is null then jsonb_build_object('lease_end', e.lease_until)
+      else jsonb_build_object(
+        'lease_end', e.lease_until, 'visibility_timeout', e.visibility_timeout)
     end
-  from _attempt_start(e) s
 $$;
 
 create or replace function _import_expired_leases()
@@ -4371,6 +4386,62 @@ return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
 
+create or replace function _note_custom_lease(
+  visibility_timeout interval,
+  queue_id bigint,
+  worker text,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+volatile
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  earliest timestamptz := clock + visibility_timeout;
+  latest timestamptz;
+begin
+  if visibility_timeout >= interval '1 day' then
+    return null;
+  end if;
+  perform from custom_lease c
+  where c.queue_id = queue_id and earliest between c.ends_from and c.ends_until;
+  if found or worker = 'pop' then
+    return visibility_timeout;
+  end if;
+
+  latest := earliest + interval '1 minute';
+  begin
+    with replaced as (
+      delete from custom_lease c
+      where c.ctid = any (array(
+        select x.ctid from custom_lease x
+        where x.queue_id = queue_id
+          and (x.ends_from <= latest and x.ends_until >= earliest - interval '1 minute'
+            or (select count(*) from custom_lease y where y.queue_id = queue_id) >= 16)
+        for update skip locked))
+      returning c.ends_from, c.ends_until
+    )
+    select least(earliest, min(r.ends_from)), greatest(latest, max(r.ends_until))
+    into earliest, latest
+    from replaced r;
+  exception when serialization_failure then
+    -- Another claim has replaced a period since this transaction's snapshot.
+    null;
+  end;
+  insert into custom_lease (queue_id, ends_from, ends_until) values (queue_id, earliest, latest);
+  return visibility_timeout;
+end
+$$;
+
+comment on function _note_custom_lease is 'Private: ensures that custom_lease covers the leases of a claim with its own visibility_timeout, and returns that timeout. For a day or more it returns null instead, and the claim must call _start_custom_lease for each job.';
+
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -5058,11 +5129,21 @@ returns void
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
   insert into attempt_start (job_id, token, started_at, sweep_at)
-  values (job_id, token, started_at, _now() + interval '1 minute')
+  select job_id, token, started_at, _now() + interval '1 minute'
+  where not exists (
+    select from attempt_start s
+    where s.job_id = _record_start.job_id and s.token = _record_start.token)
   on conflict do nothing;
+  if found and current_setting('transaction_isolation') = 'read committed' then
+    perform _sweep_attempt_starts(2);
+  end if;
 end
 $$;
 
@@ -6622,7 +6703,6 @@ create or replace function _start_custom_lease(
   visibility_timeout interval,
   job_id bigint,
   old_token bigint,
-  keeps_history boolean,
   clock timestamptz
 )
 returns interval
@@ -6632,15 +6712,44 @@ strict
 set search_path from current
 as $$
 begin
-  if keeps_history or current_setting(_setting_name('popping'), true) is distinct from 'on' then
-    perform _record_start(
-      job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
-  end if;
+  perform _record_start(
+    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
   return visibility_timeout;
 end
 $$;
 
 comment on function _start_custom_lease is 'Private: records the start of an attempt whose claim has its own visibility_timeout, and returns that timeout.';
+
+create or replace function _start_of_done(ended done_job)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  leased job;
+begin
+  leased.lease_until := (ended.restore_data ->> 'lease_end')::timestamptz;
+  if leased.lease_until is null then
+    return (ended.restore_data ->> 'started_at')::timestamptz;
+  end if;
+  leased.id := ended.id;
+  leased.token := ended.token;
+  leased.lane_id := _lane_id(ended.queue_id);
+  leased.settings := ended.settings;
+  leased.run_at := ended.run_at;
+  leased.enqueued_at := ended.enqueued_at;
+  leased.worker := ended.worker;
+  leased.visibility_timeout := (ended.restore_data ->> 'visibility_timeout')::interval;
+  return (select s.started_at from _attempt_start(leased) s);
+end
+$$;
+
+comment on function _start_of_done is 'Private: returns the start of the attempt in which a done or cancelled job ended, or null.';
 
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
@@ -6657,7 +6766,7 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start']),
+          'replacement_seq_seq', 'attempt_start', 'custom_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -6845,13 +6954,14 @@ begin
   delete from attempt_start s
   where s.ctid = any (due)
     and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
-    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0);
+    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
+    and not exists (select from done_job d where d.id = s.job_id and d.token = s.token offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end
 $$;
 
-comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a live or dead job, and returns whether more may be due.';
+comment on function _sweep_attempt_starts is 'Private: checks up to n rows of attempt_start, deletes those that are not the last attempt of a stored job, and returns whether more may be due.';
 
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -7219,6 +7329,52 @@ begin
   end if;
   stranded := _retry_unparks(queue_id, n);
   perform _spend_budget('unparks', stranded);
+end
+$$;
+
+create or replace function _sweep_run_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from run_limit r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+  ended record;
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
+      and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
+      and not exists (
+        select from done_job d
+        where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
+      select from done_job d
+      where d.id = r.job_id and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
+  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
 end
 $$;
 
@@ -7804,7 +7960,9 @@ begin
   if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
     and visibility_timeout is null, false)
   then
-    perform _find_queue(queue);
+    if target.id is null then
+      perform _find_queue(queue);
+    end if;
     perform _check_lease('visibility_timeout', visibility_timeout);
     visibility_timeout := _fixed_interval(visibility_timeout);
     if not coalesce(octet_length(worker) between 1 and 200, false) then
@@ -7851,8 +8009,8 @@ begin
         attempt = j.attempt + 1,
         worker = claim.worker,
         lease_until = least(clock + coalesce(
-          _start_custom_lease(
-            claim.visibility_timeout, j.id, j.token, j.keep_done is not null, clock),
+          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
+          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
           j.visibility_timeout,
           case when j.settings = target.version then target.visibility_timeout
             else _version_timeout(j.settings) end),
@@ -9037,7 +9195,7 @@ begin
     (select (
         select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
       from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
-    (select (d.restore_data ->> 'started_at')::timestamptz
+    (select _start_of_done(d)
       from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
 end
 $$;
@@ -9046,8 +9204,9 @@ comment on function get_started_at is
   'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
   'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
   'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
-  'imported or moved dead job, and possibly for a job that was due before the upgrade to release '
-  '0003 or up to a minute after it. Errors: 22023.';
+  'imported or moved dead job, for a popped job, possibly in a queue where claims pass their own '
+  'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
+  'up to a minute after it. Errors: 22023.';
 
 create or replace function heartbeat_many(
   job_ids bigint[],
@@ -10164,6 +10323,9 @@ comment on sequence sweep_cursor is 'Where the next sweep starts. Written by swe
 
 comment on table attempt_start is 'Start times of attempts that do not follow from their leases.';
 
+comment on table custom_lease is
+  'Periods in which a queue''s leases may have another length than their jobs'' timeouts.';
+
 comment on table group_sweep is
   'Positions of sweeps among the groups of a queue. Written by _defer_group_unparks.';
 
@@ -10188,6 +10350,12 @@ comment on column attempt_start.started_at is 'Database time at the claim, or nu
 comment on column attempt_start.sweep_at is 'When _sweep_attempt_starts next checks the row.';
 
 comment on column attempt_start.token is 'Token of the attempt.';
+
+comment on column custom_lease.ends_from is 'Start of the period, inclusive.';
+
+comment on column custom_lease.ends_until is 'End of the period, inclusive.';
+
+comment on column custom_lease.queue_id is 'Id of the queue.';
 
 comment on column group_sweep.group_key is 'The first group that the next sweep examines.';
 

@@ -62,3 +62,11 @@ def test_sweep_skips_a_locked_record_of_deferred_dependents(stage):
     sweep, left = "count(*) > 0 from sweep()", "count(*) from passed_over"
     stage.race(Race([], lock_all("passed_over"), sweep, True, [], then={left: 1}))
     assert stage.select(sweep, left) == 0
+
+
+def test_a_claim_with_its_own_timeout_skips_a_locked_period(stage):
+    stage.select("enqueue('q')")
+    stage.conn.execute("insert into custom_lease values (1, now(), now() + '59 min 59 s')")
+    claim = "count(*) from claim('q', 'w', 1, '1 hour')"
+    then = {"count(*) from custom_lease": 2, "get_started_at(1) is null": True}
+    stage.race(Race([], lock_all("custom_lease"), claim, 1, [(1, "running", 1, 1)], then=then))

@@ -22,7 +22,15 @@ OTHER_FUNCTIONS = {
 }
 # These tables may have rows until the queue is dropped, and the next ones always. Every other table
 # must be empty when the jobs are gone.
-QUEUE_TABLES = {"lane", "mark", "queue_option", "group_cursor", "group_sweep", "throttle", "custom_lease"}
+QUEUE_TABLES = {
+    "lane",
+    "mark",
+    "queue_option",
+    "group_cursor",
+    "group_sweep",
+    "throttle",
+    "custom_lease",
+}
 PERMANENT_TABLES = {
     "queue",
     "access_grant",
