@@ -2772,6 +2772,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
@@ -16828,6 +16829,60 @@ comment on function queue_stats is
   'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
   'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
   'count_dead_letters counts the jobs that went to a dead-letter queue. Errors: JQ001, 22023.';
+
+-- retry_window: returns how long a queue keeps retrying a job that always fails.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  Every delay comes from _backoff, as in retry. Delays never decrease, so the loop ends at
+--         the first one that equals the last. From attempt 1000 on, the middle delay of a range of
+--         attempts stands for the whole range. The ranges grow, which limits the loop to about 9000
+--         iterations. The result saturates as _backoff does.
+create or replace function retry_window(queue text)
+returns table (shortest interval, mean interval, longest interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(retry_window.queue);
+  retries constant integer := target.max_attempts - 1;
+  low constant double precision := lower(target.retry_jitter);
+  high constant double precision := upper(target.retry_jitter);
+  ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  last_delay constant interval := _backoff(
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
+    target.retry_max_delay, '[1,1]');
+  counted integer := 0;
+  step integer;
+  delay interval;
+  seconds double precision := 0;
+begin
+  while counted < retries loop
+    step := least(greatest(counted / 500, 1), retries - counted);
+    delay := _backoff(
+      counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
+      target.retry_max_delay, '[1,1]');
+    if delay = last_delay then
+      step := retries - counted;
+    end if;
+    seconds := seconds + step * date_part('epoch', delay);
+    counted := counted + step;
+  end loop;
+  return query
+  select make_interval(secs => least(seconds * low, ceiling)),
+    make_interval(secs => least(seconds * (low + high) / 2, ceiling)),
+    make_interval(secs => least(seconds * high, ceiling));
+end
+$$;
+
+comment on function retry_window is
+  'Returns one row with the time from the first attempt of a job to its death, if every attempt '
+  'starts when it is due and fails at once. This is the sum of the retry delays under the queue''s '
+  'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
+  'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
+  'JQ001, 22023.';
 
 -- schema_version: returns the installed release.
 --

@@ -219,6 +219,8 @@ FUNCTIONS = {
     "retry_many": Function("0001", "worker", {"job_ids": "bigint[]", "tokens": "bigint[]",
         "errors": "text[]", "delays": "interval[]"}, ("job_ids", "tokens"), ("ordinal", "job_id",
         "outcome")),
+    "retry_window": Function("0003", "queue", {"queue": "text"}, ("queue",), ("shortest", "mean",
+        "longest")),
     "revoke_access": Function("0001", "custom", {"role": "name", "capability": "text"}, ("role",
         "capability"), ()),
     "schedule": Function("0001", "custom", {"name": "text", "queue": "text", "cron": "text",

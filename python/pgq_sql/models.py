@@ -203,6 +203,15 @@ class LetterCount:
 
 
 @dataclass(frozen=True, slots=True)
+class RetryWindow:
+    """The sum of a queue's retry delays with the lowest, the mean and the highest jitter."""
+
+    shortest: timedelta
+    mean: timedelta
+    longest: timedelta
+
+
+@dataclass(frozen=True, slots=True)
 class WaitReason:
     """A reason why a job is not running, the job that it waits for, and when the reason ends."""
 

@@ -3521,6 +3521,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
@@ -9937,6 +9938,52 @@ begin
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
+
+create or replace function retry_window(queue text)
+returns table (shortest interval, mean interval, longest interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(retry_window.queue);
+  retries constant integer := target.max_attempts - 1;
+  low constant double precision := lower(target.retry_jitter);
+  high constant double precision := upper(target.retry_jitter);
+  ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  last_delay constant interval := _backoff(
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
+    target.retry_max_delay, '[1,1]');
+  counted integer := 0;
+  step integer;
+  delay interval;
+  seconds double precision := 0;
+begin
+  while counted < retries loop
+    step := least(greatest(counted / 500, 1), retries - counted);
+    delay := _backoff(
+      counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
+      target.retry_max_delay, '[1,1]');
+    if delay = last_delay then
+      step := retries - counted;
+    end if;
+    seconds := seconds + step * date_part('epoch', delay);
+    counted := counted + step;
+  end loop;
+  return query
+  select make_interval(secs => least(seconds * low, ceiling)),
+    make_interval(secs => least(seconds * (low + high) / 2, ceiling)),
+    make_interval(secs => least(seconds * high, ceiling));
+end
+$$;
+
+comment on function retry_window is
+  'Returns one row with the time from the first attempt of a job to its death, if every attempt '
+  'starts when it is due and fails at once. This is the sum of the retry delays under the queue''s '
+  'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
+  'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
+  'JQ001, 22023.';
 
 create or replace function schema_version()
 returns text

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from .._sql_interface import FUNCTIONS
-from ..models import QueueState
+from ..models import QueueState, RetryWindow
 from . import Client
 
 
@@ -13,6 +13,12 @@ def all_stats(client: Client) -> list[QueueState]:
     source = "{schema}.queues q, {schema}.queue_stats(q.queue) s"
     rows = client._database.query(f"select {columns} from {source} order by 1")  # noqa: S608
     return [QueueState(*row) for row in rows]
+
+
+def all_retry_windows(client: Client) -> dict[str, RetryWindow]:
+    """Return the retry windows of all queues from a single statement."""
+    query = "select q.queue, w.* from {schema}.queues q, {schema}.retry_window(q.queue) w"
+    return {queue: RetryWindow(*times) for queue, *times in client._database.query(query)}
 
 
 def missing_shards(client: Client) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from typing import get_args
@@ -10,7 +11,9 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from .._db._statements import LONGEST_MS
+from .._retry_window import format_window
 from .._sql_interface import FUNCTIONS
+from ..errors import VersionMismatch
 from ..models import QueueState
 from ..words import Severity
 from ._charts import activity
@@ -86,6 +89,8 @@ def queue(request: Request) -> Response:
     stats = client_of(request).queue_stats(name, bound=BOUND)
     where = " where queue = %(name)s::text"
     settings: Row = {}
+    with suppress(VersionMismatch):  # Release 0002 has no retry_window.
+        settings["retry_window"] = format_window(client_of(request).retry_window(name))
     for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
         settings |= row
         if row["keep_dead"] == timedelta(milliseconds=LONGEST_MS):

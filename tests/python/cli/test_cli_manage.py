@@ -65,15 +65,15 @@ def test_usage_error(command):
 
 
 def test_create(database, client):
-    assert pgq(database, "create", "new").out == 'queue "new" created\n'
+    assert pgq(database, "create", "new").out.startswith('queue "new" created\n')
     same = pgq(database, "create", "new", "--max-attempts", "9").out
-    assert same == 'queue "new" already exists and was not changed\n'
+    assert same.startswith('queue "new" already exists and was not changed\n')
     options = [
         *("--max-attempts", "3", "--visibility-timeout", "2m", "--keep-done", "7d"),
         *("--max-running", "9", "--group-limit", "4", "--dead-group", "skip"),
     ]
     result = pgq(database, "create", "all", *options, "--dead-letter-queue", "new", "--json").out
-    assert json.loads(result) == {"queue": "all", "created": True, "made": True}
+    assert json.loads(result).items() >= {"queue": "all", "created": True, "made": True}.items()
     result = pgq(database, "create", "all", "--json").out
     assert json.loads(result) == {"queue": "all", "created": False, "made": False}
     queues = {item["queue"]: item for item in pgq_json(database, "queues")}

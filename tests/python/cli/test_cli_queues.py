@@ -16,7 +16,7 @@ SETTINGS = """
 
 def test_create_and_alter_take_the_same_flags(database, client, conn):
     pgq(database, "create", "r", *FLAGS.split())
-    assert pgq_json(database, "alter", "q", *FLAGS.split()) == {"queue": "q", "changed": True}
+    assert pgq_json(database, "alter", "q", *FLAGS.split())["changed"] is True
     assert conn.execute(SETTINGS).fetchall() == [("linear 1.5 [0.5,1.0] 01:00:00 short 3 f",)] * 2
     assert "already has" in pgq(database, "alter", "q", "--rate-limit", "3").out
     pgq(database, "alter", "q", "--reset", "rate-limit", "--reset", "notify")

@@ -159,6 +159,7 @@ def call_every_method(call, role, forever):
     jobs = record("claim", "q", "me", 4, visibility_timeout=20 * SECOND)
     ids, tokens = [job.job_id for job in jobs], [job.token for job in jobs]
     record("queue_stats", "q")
+    record("retry_window", "q")
     record("heartbeat", kept.job_id, kept.token, extend=30 * SECOND, progress=PAYLOAD)
     record("heartbeat", kept.job_id, kept.token + 1)
     record("heartbeat_many", ids, tokens, extends=[None] * 4, progresses=[None, 1, SPECIAL, {}])

@@ -7,7 +7,9 @@ from typing import Annotated, Any
 import typer
 
 from ..._db._statements import LONGEST_MS
+from ..._retry_window import describe_window, format_window
 from ...client._internal import database_of
+from ...models import RetryWindow
 from ...words import DeadGroup, GroupOrder, Policy
 from .._command import Invocation, Result, command
 from .._input.job_options import RUN_OPTIONS
@@ -51,8 +53,8 @@ QUEUE_COLUMNS = (
 )
 """All columns of the view `queues`, for JSON."""
 TABLE_COLUMNS = (
-    *("queue", "paused", "max_attempts", "visibility_timeout", "retry_backoff", "retry_delay"),
-    *("expires_in", "keep_done", "keep_dead", "dead_letter_queue"),
+    *("queue", "paused", "max_attempts", "retry_window", "visibility_timeout", "retry_backoff"),
+    *("retry_delay", "expires_in", "keep_done", "keep_dead", "dead_letter_queue"),
 )
 """The columns that commonly differ between queues."""
 
@@ -64,7 +66,7 @@ def create(ctx: Invocation, queue: Queue, settings: Settings) -> Result:
     status = "created" if created else "already exists and was not changed"
     # Scripts that were written for earlier releases read the key "made".
     value = {"queue": queue, "created": created, "made": created}
-    return Result(value, f'queue "{queue}" {status}')
+    return _with_retry_window(ctx, queue, value, status)
 
 
 @command("admin")
@@ -88,7 +90,14 @@ def alter(
         raise typer.BadParameter("give at least one setting or --reset")
     changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
     status = "altered" if changed else "already has these settings"
-    return Result({"queue": queue, "changed": changed}, f'queue "{queue}" {status}')
+    return _with_retry_window(ctx, queue, {"queue": queue, "changed": changed}, status)
+
+
+def _with_retry_window(ctx: Invocation, queue: str, value: dict[str, Any], status: str) -> Result:
+    """Report a queue's status, and how long the queue now keeps retrying."""
+    window = compatibility.retry_window(ctx.client, queue)
+    lines = [f'queue "{queue}" {status}', *([describe_window(window)] if window else [])]
+    return Result({**value, "retry_window": window}, lines)
 
 
 def _arguments(**settings: object) -> dict[str, Any]:
@@ -105,15 +114,21 @@ def queues(ctx: Invocation) -> Result:
     query = f"select {columns} from {{schema}}.queues order by queue"  # noqa: S608
     found = database_of(ctx.client).query(query)
     options = compatibility.queue_options(ctx.client)
+    windows = compatibility.retry_windows(ctx.client)
     rows = [
         {name: _setting(name, value) for name, value in zip(QUEUE_COLUMNS, row, strict=True)}
+        | {"retry_window": windows.get(row[0])}
         | options.get(row[0], {})
         for row in found
     ]
     shown = [*TABLE_COLUMNS, *sorted({name for given in options.values() for name in given})]
     names = [name.replace("_", " ") for name in shown]
-    cells = ([row.get(name) for name in shown] for row in rows)
+    cells = ([_cell(row.get(name)) for name in shown] for row in rows)
     return Result(rows, Table(names, cells, if_empty=NO_QUEUES, optional=names[:0:-1]))
+
+
+def _cell(value: object) -> object:
+    return format_window(value) if isinstance(value, RetryWindow) else value
 
 
 # psycopg cannot load an infinite interval, so these columns are read as seconds.

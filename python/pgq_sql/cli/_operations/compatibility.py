@@ -8,12 +8,13 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Any, TypeVar
 
-from psycopg.errors import UndefinedTable
+from psycopg.errors import UndefinedFunction, UndefinedTable
 
 from ...client import Client
 from ...client._internal import database_of
+from ...client._views import all_retry_windows
 from ...errors import NotAllowed, VersionMismatch
-from ...models import FailedAttempt, JobState, LetterCount, WaitReason
+from ...models import FailedAttempt, JobState, LetterCount, RetryWindow, WaitReason
 
 T = TypeVar("T")
 
@@ -24,13 +25,23 @@ UNFINISHED = "unfinished"
 def _if_available(read: Callable[[], T], otherwise: T) -> T:
     try:
         return read()
-    except (VersionMismatch, UndefinedTable, NotAllowed):
+    except (VersionMismatch, UndefinedFunction, UndefinedTable, NotAllowed):
         return otherwise
 
 
 def dead_letters(client: Client) -> list[LetterCount]:
     """Count the dead letters of each queue."""
     return _if_available(client.count_dead_letters, [])
+
+
+def retry_window(client: Client, queue: str) -> RetryWindow | None:
+    """Return how long a queue keeps retrying."""
+    return _if_available(lambda: client.retry_window(queue), None)
+
+
+def retry_windows(client: Client) -> dict[str, RetryWindow]:
+    """Return how long each queue keeps retrying."""
+    return _if_available(lambda: all_retry_windows(client), {})
 
 
 def job_details(

@@ -20,6 +20,7 @@ from ...models import (
     JobLink,
     JobState,
     QueueState,
+    RetryWindow,
     Route,
     Swept,
     WaitReason,
@@ -148,6 +149,13 @@ class Inspecting(BaseClient):
     ) -> QueueState:
         """Return a queue's statistics. `bound` limits the number of rows read for each count."""
         return QueueState(*await self._row(conn, "queue_stats", queue=queue, bound=bound))
+
+    async def retry_window(self, queue: str, *, conn: AsyncJoinable | None = None) -> RetryWindow:
+        """Return how long a queue keeps retrying a job that always fails.
+
+        Requires schema release 0003.
+        """
+        return RetryWindow(*await self._row(conn, "retry_window", queue=queue))
 
     async def test_routing(self, topic: str, *, conn: AsyncJoinable | None = None) -> list[Route]:
         """Return the subscriptions that match a topic, without publishing."""
