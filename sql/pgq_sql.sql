@@ -15674,6 +15674,18 @@ return nullif(rtrim(left(regexp_replace(
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
 
+-- _filter_direction: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _filter_direction(filter jsonb)
+returns integer
+language sql
+immutable
+return case filter ->> 'order' when 'descending' then -1 else 1 end;
+
+comment on function _filter_direction is 'Private: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.';
+
 -- _filter_ids: returns the ids that a filter lists, or null if it has no key `ids`.
 --
 -- Locks:  none.
@@ -15723,7 +15735,13 @@ comment on function _is_dead_letter is 'Private: returns whether a payload is th
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
-create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+--         If direction is -1, the order is descending.
+create or replace function _linked_children(
+  parent_id bigint,
+  after bigint,
+  n integer,
+  direction integer default 1
+)
 returns bigint[]
 language plpgsql
 stable
@@ -15735,6 +15753,13 @@ set enable_sort = off
 set jit = off
 as $$
 begin
+  if direction < 0 then
+    return array(
+      select l.on_id from link l
+      where l.job_id = parent_id and -l.on_id > -after and l.child
+      order by -l.on_id
+      limit n);
+  end if;
   return array(
     select l.on_id from link l
     where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
@@ -15754,6 +15779,7 @@ comment on function _linked_children is 'Private: returns the ids of a job''s fi
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
 --         jobs of all queues by id, and an index on payload or state. The steps double, so the
 --         cost is proportional to that of the cheapest way, regardless of statistics.
+--         In descending order, "after" and "first" refer to that order.
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
 language plpgsql
@@ -15764,6 +15790,7 @@ set jit = off
 as $$
 declare
   sources text[] := _filter_sources(filter);
+  direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
   step integer := 250;
   whole_queue boolean := filter ->> 'queue' is not null;
@@ -15780,12 +15807,12 @@ begin
     return query
     select s.job_id, s.job_state
     from _scan_jobs(filter, indexed) s
-    where s.matches and s.job_id > last_id;
+    where s.matches and direction * s.job_id > direction * last_id;
     return;
   end if;
   if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
     while n is null or wanted > 0 loop
-      indexed := _linked_children(parent, last_id, step);
+      indexed := _linked_children(parent, last_id, step, direction);
       for job_id, job_state in
         select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
       loop
@@ -15797,13 +15824,16 @@ begin
     end loop;
     return;
   end if;
-  while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop
-    select count(*) < step as complete, max(s.job_id) as last_id,
-      array_agg(s.job_id) filter (where s.matches and s.job_id > last_id) as ids,
-      array_agg(s.job_state) filter (where s.matches and s.job_id > last_id) as states
+  while n is null
+    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
+  loop
+    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and follows) as ids,
+      array_agg(s.job_state) filter (where s.matches and follows) as states
     into scan
     from _scan_jobs(
-      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s;
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
+    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
     if whole_queue and not scan.complete then
       whole_queue := false;
       continue;
@@ -15822,7 +15852,7 @@ begin
       for job_id, job_state in
         select s.job_id, s.job_state
         from _scan_jobs(filter, indexed, sources => array[source]) s
-        where s.matches and s.job_id > last_id
+        where s.matches and direction * s.job_id > direction * last_id
       loop
         ahead := ahead || job_id;
         return next;
@@ -15837,7 +15867,8 @@ $$;
 
 comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 
--- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order.
+-- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order or its
+-- reverse.
 --
 -- Locks:  none.
 -- Raises: 22023 for null or negative n.
@@ -15854,7 +15885,9 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 as $$
 declare
-  last_id bigint := after;
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := case when direction < 0 and coalesce(after, 0) = 0
+    then 9223372036854775807 else greatest(after, 0) end;
   wanted integer := n;
   ids bigint[];
   any_done boolean;
@@ -15866,9 +15899,14 @@ begin
   end if;
   -- This repeats only if a job has changed state or expired since the scan read the clock.
   while wanted > 0 loop
-    select array_agg(m.job_id), max(m.job_id), bool_or(m.job_state in ('done', 'cancelled'))
+    select array_agg(m.job_id), direction * max(direction * m.job_id),
+      bool_or(m.job_state in ('done', 'cancelled'))
     into ids, last_id, any_done
-    from (select * from _matching_jobs(filter, last_id, wanted) order by 1 limit wanted) m;
+    from (
+      select * from _matching_jobs(filter, last_id, wanted) x
+      order by direction * x.job_id
+      limit wanted
+    ) m;
     exit when ids is null;
     return query
     select a.*
@@ -15877,7 +15915,7 @@ begin
       and (filter ->> 'state' is null or filter -> 'state' ? a.state)
       -- retry_backoff is a null constant for done jobs, so a page without any skips history.
       and (a.retry_backoff is not null or any_done)
-    order by a.job_id;
+    order by direction * a.job_id;
     get diagnostics listed = row_count;
     exit when cardinality(ids) < wanted;
     wanted := wanted - listed;
@@ -15885,7 +15923,7 @@ begin
 end
 $$;
 
-comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order.';
+comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order or its reverse.';
 
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
@@ -15939,6 +15977,7 @@ comment on function _scan_dead_letters is 'Private: reads up to `bound` live job
 -- Notes:  It reads the jobs with the given ids, or the jobs of all queues that follow the id
 --         `after`. If both are null, it reads the jobs of the filter's queue, in no particular
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
+--         The direction in which jobs follow `after` is that of _filter_direction.
 --         Jobs that do not match are returned too, so that the caller knows how far the scan got.
 --         A name has several queue ids if the queue was dropped and created again.
 --         The branches of `stored` have no WHERE clause, which would keep the planner from merging
@@ -15962,6 +16001,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
   queue_name constant text := filter ->> 'queue';
   queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
@@ -16013,7 +16054,9 @@ begin
   scanned as (
     select s.* from selected s where ids is not null and s.id = any (ids)
     union all
-    (select s.* from selected s where after is not null and s.id > after order by s.id limit n)
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
     union all
     (select x.*
       from unnest(queue_ids) q (id)
@@ -16394,7 +16437,7 @@ comment on function count_matching is
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
 --
 -- Locks:  none.
--- Raises: as _check_job_filter and _page_of_jobs.
+-- Raises: as _check_job_filter and _page_of_jobs; 22023 for an unknown order.
 create or replace function find_jobs(filter jsonb, after bigint default 0, n integer default 100)
 returns setof all_jobs
 language plpgsql
@@ -16403,7 +16446,15 @@ security definer
 set search_path from current
 as $$
 begin
-  perform _check_job_filter(filter);
+  if jsonb_typeof(filter) = 'object' and filter ? 'order' then
+    perform _check_job_filter(filter - 'order');
+    if filter -> 'order' not in ('"ascending"', '"descending"') then
+      raise exception 'order must be ascending or descending'
+        using errcode = '22023', detail = format('order = %s', left(filter ->> 'order', 200));
+    end if;
+  else
+    perform _check_job_filter(filter);
+  end if;
   return query select * from _page_of_jobs(filter, after, n);
 end
 $$;
@@ -16417,7 +16468,10 @@ comment on function find_jobs is
   'task (the header of that name, or a dead letter''s original one), '
   'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
   'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
-  'since the enqueue). Unknown keys and null values are rejected. Errors: JQ001, JQ005, 22023.';
+  'since the enqueue). Unknown keys and null values are rejected. '
+  'Only this function also accepts the key order. If it is "descending" instead of "ascending", '
+  'the highest id comes first, and the ids are less than `after` unless that is 0. '
+  'Errors: JQ001, JQ005, 22023.';
 
 -- get_external_ids: returns the external ids of a job.
 --

@@ -95,3 +95,12 @@ def submit(web, page, label):
     ((action, body),) = [form for form in forms if f">{label}</button>" in form[1]]
     fields = dict(re.findall(r'name="(.*?)" value="(.*?)"', body))
     return web.post(page.url.join(html.unescape(action)), data=fields)
+
+
+def all_pages(web, url):
+    """Return the job ids that a search lists on all of its pages."""
+    page = web.get(url).raise_for_status().text
+    ids = [int(found) for found in re.findall(r'id="job-(\d+)"', page)]
+    if link := re.search(r'rel="next" href="(.*?)"', page):
+        ids += all_pages(web, "/jobs" + html.unescape(link[1]))
+    return ids

@@ -2477,6 +2477,14 @@ begin
 end
 $$;
 
+create or replace function _filter_direction(filter jsonb)
+returns integer
+language sql
+immutable
+return case filter ->> 'order' when 'descending' then -1 else 1 end;
+
+comment on function _filter_direction is 'Private: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.';
+
 create or replace function _filter_ids(filter jsonb)
 returns bigint[]
 language sql
@@ -3761,7 +3769,12 @@ return nullif(j.lease_until, j.enqueued_at);
 
 comment on function _lease_end is 'Private: returns when a job''s lease ends, or null if it has none or the end is unknown.';
 
-create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+create or replace function _linked_children(
+  parent_id bigint,
+  after bigint,
+  n integer,
+  direction integer default 1
+)
 returns bigint[]
 language plpgsql
 stable
@@ -3773,6 +3786,13 @@ set enable_sort = off
 set jit = off
 as $$
 begin
+  if direction < 0 then
+    return array(
+      select l.on_id from link l
+      where l.job_id = parent_id and -l.on_id > -after and l.child
+      order by -l.on_id
+      limit n);
+  end if;
   return array(
     select l.on_id from link l
     where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
@@ -4023,6 +4043,7 @@ set jit = off
 as $$
 declare
   sources text[] := _filter_sources(filter);
+  direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
   step integer := 250;
   whole_queue boolean := filter ->> 'queue' is not null;
@@ -4039,12 +4060,12 @@ begin
     return query
     select s.job_id, s.job_state
     from _scan_jobs(filter, indexed) s
-    where s.matches and s.job_id > last_id;
+    where s.matches and direction * s.job_id > direction * last_id;
     return;
   end if;
   if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
     while n is null or wanted > 0 loop
-      indexed := _linked_children(parent, last_id, step);
+      indexed := _linked_children(parent, last_id, step, direction);
       for job_id, job_state in
         select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
       loop
@@ -4056,13 +4077,16 @@ begin
     end loop;
     return;
   end if;
-  while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop
-    select count(*) < step as complete, max(s.job_id) as last_id,
-      array_agg(s.job_id) filter (where s.matches and s.job_id > last_id) as ids,
-      array_agg(s.job_state) filter (where s.matches and s.job_id > last_id) as states
+  while n is null
+    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
+  loop
+    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and follows) as ids,
+      array_agg(s.job_state) filter (where s.matches and follows) as states
     into scan
     from _scan_jobs(
-      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s;
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
+    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
     if whole_queue and not scan.complete then
       whole_queue := false;
       continue;
@@ -4081,7 +4105,7 @@ begin
       for job_id, job_state in
         select s.job_id, s.job_state
         from _scan_jobs(filter, indexed, sources => array[source]) s
-        where s.matches and s.job_id > last_id
+        where s.matches and direction * s.job_id > direction * last_id
       loop
         ahead := ahead || job_id;
         return next;
@@ -4585,6 +4609,59 @@ end
 $$;
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
+
+create or replace function _page_of_jobs(filter jsonb, after bigint, n integer)
+returns setof all_jobs
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := case when direction < 0 and coalesce(after, 0) = 0
+    then 9223372036854775807 else greatest(after, 0) end;
+  wanted integer := n;
+  ids bigint[];
+  any_done boolean;
+  listed integer;
+begin
+  if n is null or n < 0 then
+    raise exception 'n must not be null or negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  -- This repeats only if a job has changed state or expired since the scan read the clock.
+  while wanted > 0 loop
+    select array_agg(m.job_id), direction * max(direction * m.job_id),
+      bool_or(m.job_state in ('done', 'cancelled'))
+    into ids, last_id, any_done
+    from (
+      select * from _matching_jobs(filter, last_id, wanted) x
+      order by direction * x.job_id
+      limit wanted
+    ) m;
+    exit when ids is null;
+    return query
+    select a.*
+    from all_jobs a
+    where a.job_id = any (ids)
+      and (filter ->> 'state' is null or filter -> 'state' ? a.state)
+      -- retry_backoff is a null constant for done jobs, so a page without any skips history.
+      and (a.retry_backoff is not null or any_done)
+    order by direction * a.job_id;
+    get diagnostics listed = row_count;
+    exit when cardinality(ids) < wanted;
+    wanted := wanted - listed;
+  end loop;
+end
+$$;
+
+comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order or its reverse.';
 
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
@@ -6117,6 +6194,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
   queue_name constant text := filter ->> 'queue';
   queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
@@ -6168,7 +6247,9 @@ begin
   scanned as (
     select s.* from selected s where ids is not null and s.id = any (ids)
     union all
-    (select s.* from selected s where after is not null and s.id > after order by s.id limit n)
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
     union all
     (select x.*
       from unnest(queue_ids) q (id)
@@ -9116,6 +9197,27 @@ begin
 end
 $$;
 
+create or replace function find_jobs(filter jsonb, after bigint default 0, n integer default 100)
+returns setof all_jobs
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  if jsonb_typeof(filter) = 'object' and filter ? 'order' then
+    perform _check_job_filter(filter - 'order');
+    if filter -> 'order' not in ('"ascending"', '"descending"') then
+      raise exception 'order must be ascending or descending'
+        using errcode = '22023', detail = format('order = %s', left(filter ->> 'order', 200));
+    end if;
+  else
+    perform _check_job_filter(filter);
+  end if;
+  return query select * from _page_of_jobs(filter, after, n);
+end
+$$;
+
 comment on function find_jobs is
   'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
   'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
@@ -9125,7 +9227,10 @@ comment on function find_jobs is
   'task (the header of that name, or a dead letter''s original one), '
   'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
   'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
-  'since the enqueue). Unknown keys and null values are rejected. Errors: JQ001, JQ005, 22023.';
+  'since the enqueue). Unknown keys and null values are rejected. '
+  'Only this function also accepts the key order. If it is "descending" instead of "ascending", '
+  'the highest id comes first, and the ids are less than `after` unless that is 0. '
+  'Errors: JQ001, JQ005, 22023.';
 
 create or replace function get_external_ids(job_id bigint)
 returns text[]

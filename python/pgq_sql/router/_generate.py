@@ -121,8 +121,10 @@ def _as_router(argument: str) -> str:
 def _body(function: Function, columns: Columns, catalog: Catalog) -> str:
     name, arguments = function.name, _parameters(function)
     match FUNCTIONS[name]:
-        case Body(file, queue):
-            return _source(f"bodies/{file}").format(name=name, arguments=arguments, queue=queue)
+        case Body(file, queue, descending):
+            return _source(f"bodies/{file}").format(
+                name=name, arguments=arguments, queue=queue, descending=descending
+            )
         case Rejected(hint):
             statement = (
                 f"raise exception '{name}() cannot be called on a router'\n"

@@ -31,10 +31,11 @@ class Merge:
 
 @dataclass(frozen=True)
 class Body:
-    """Runs sql/bodies/`file`.sql, with `{name}`, `{arguments}` and `{queue}` replaced."""
+    """Runs sql/bodies/`file`.sql, with `{name}`, `{arguments}` and the other fields replaced."""
 
     file: str
     queue: str = "null"
+    descending: str = "false"
 
 
 @dataclass(frozen=True)
@@ -92,7 +93,7 @@ _CUSTOM: dict[str, Route] = {
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "test_routing": Merge('order by r.queue collate "C", r.pattern collate "C"'),
     "list_jobs": Body("page", "queue"),
-    "find_jobs": Body("page", _FILTER_QUEUE),
+    "find_jobs": Body("page", _FILTER_QUEUE, "filter ->> 'order' = 'descending'"),
     **_each("unschedule pause_schedule resume_schedule", Body("named_schedule")),
     **_each("subscribe unsubscribe drop_queue", Body("change_patterns")),
     "change_jobs": Body("change_jobs"),

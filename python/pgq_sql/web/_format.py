@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 from markupsafe import Markup
@@ -68,17 +69,33 @@ def jobs(count: int) -> str:
     return "1 job" if count == 1 else f"{count:,} jobs"
 
 
+@dataclass(frozen=True)
+class Count:
+    """A number of jobs. If there may be `more`, its text ends with +."""
+
+    value: int
+    more: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.value:,}{'+' if self.more else ''}"
+
+
 def counts(stats: QueueState) -> dict[str, str]:
-    """Format the count of each state, with + after a lower bound."""
-    result: dict[str, str] = {}
+    """Format the count of each state."""
+    return {state: str(count) for state, count in state_counts(stats).items()}
+
+
+def state_counts(stats: QueueState) -> dict[str, Count]:
+    """Return the count of each state."""
+    result: dict[str, Count] = {}
     # queue_stats applies the bound to each of these groups as a whole.
     for states in (("ready", "running"), ("scheduled",), ("waiting", "suspended"), ("dead",)):
         values = {state: getattr(stats, state) for state in states}
-        suffix = "+" if not stats.exact and sum(values.values()) >= BOUND else ""
-        result |= {state: f"{count:,}{suffix}" for state, count in values.items()}
+        more = not stats.exact and sum(values.values()) >= BOUND
+        result |= {state: Count(count, more) for state, count in values.items()}
     # It reads running jobs before ready ones.
     if stats.running < BOUND:
-        result["running"] = show(stats.running)
+        result["running"] = Count(stats.running)
     return result
 
 

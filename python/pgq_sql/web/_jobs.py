@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import suppress
 from functools import partial
 from typing import get_args
@@ -14,22 +15,22 @@ from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
-from . import _filter, _format
+from . import _counts, _filter, _format
 from ._actions import offered
 from ._database import describe
 from ._graph import related_jobs
+from ._order import read_page
 from ._queries import (
     BOUND,
-    PAGE,
     Row,
     client_of,
     has_release,
     integer,
-    page_by_key,
     page_by_position,
     queue_names,
     select,
 )
+from ._relatives import blocked_by, kept_children
 from ._render import redirect, render
 
 _JSON_COLUMNS = ("payload", "headers", "progress", "result", "details")
@@ -40,6 +41,15 @@ _TASK = f"""left(case
     and jsonb_typeof(payload -> 'headers' -> 'task') = 'string' then payload -> 'headers' ->> 'task'
   end, {MAX_SHOWN + 1})"""
 _DEAD_PER_QUEUE = 100
+_JOBS_FOR_TASK_NAMES = 200
+_TIMES = {
+    "ready": ("due", "run_at"),
+    "scheduled": ("due", "run_at"),
+    "running": ("started", "started_at"),
+    "dead": ("died", "ended_at"),
+    "done": ("finished", "ended_at"),
+    "cancelled": ("cancelled", "ended_at"),
+}
 
 
 def _columns(request: Request, function: str, length: int = _format.MAX_JSON) -> list[str]:
@@ -59,7 +69,6 @@ def search(request: Request) -> Response:
     if wanted := request.query_params.get("id"):
         return redirect(request, f"/jobs/{integer('The job id', wanted.strip('# '))}")
     given = _filter.conditions(request)
-    after = integer("after", request.query_params.get("after", "0"))
     page = partial(
         render,
         request,
@@ -72,27 +81,56 @@ def search(request: Request) -> Response:
     try:
         job_filter = _filter.as_json(request)
         columns = _columns(request, "find_jobs", _PREVIEW)
-        source = "{schema}.find_jobs(%(filter)s::jsonb, %(after)s::bigint, %(n)s::integer)"
-        rows = select(request, columns, source, filter=job_filter, after=after, n=PAGE + 1)
+        found = read_page(request, columns, job_filter)
     except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
         problem = error.detail if isinstance(error, HTTPException) else describe(error)[1]
-        return page(status=400, live=False, problem=problem, next=None)
-    jobs, following = page_by_key(rows, "job_id")
-    count, states = len(jobs), {row["state"] for row in jobs}
-    if after or following:
+        return page(status=400, live=False, problem=problem, tabs={}, task_names=[])
+    jobs = found.jobs
+    count, states = _format.Count(len(jobs)), {row["state"] for row in jobs}
+    if found.following or request.query_params.get(found.parameter, "0") != "0":
         if "state" not in given:
             states = set(get_args(State))  # other pages can have jobs in any state
-        source = "{schema}.count_matching(%(filter)s::jsonb, %(bound)s::integer) n"
-        count = select(request, ["n"], source, filter=job_filter, bound=BOUND)[0]["n"]
+        count = _counts.matching(request, job_filter)
+    _add_times(request, jobs)
     return page(
         problem=None,
         jobs=jobs,
         preview=_PREVIEW,
         task_length=MAX_SHOWN,
-        next=following,
-        total=_format.jobs(count) if count < BOUND else f"{BOUND:,}+ jobs",
+        page=found,
+        can_reverse=has_release(request, "0003"),
+        tabs={given.get("state"): count} | _counts.by_state(request, given, job_filter),
+        task_names=_task_names(request, given.get("queue"), jobs),
+        total=f"{count} jobs" if count.more else _format.jobs(count.value),
         actions=offered(request, states) if given else {},
     )
+
+
+def _add_times(request: Request, jobs: list[Row]) -> None:
+    """Give each job the `event` and `time` that fit its state, or else those of its enqueue."""
+    running = {job["job_id"]: job for job in jobs if job["state"] == "running"}
+    if running and has_release(request, "0003"):
+        columns = ["id", "{schema}.get_started_at(id) as started_at"]
+        for row in select(request, columns, "unnest(%(ids)s::bigint[]) id", ids=list(running)):
+            running[row["id"]]["started_at"] = row["started_at"]
+    for job in jobs:
+        event, column = _TIMES.get(job["state"], ("", ""))
+        if job.get(column) is None:
+            event, column = "enqueued", "enqueued_at"
+        job.update(event=event, time=job[column])
+
+
+def _task_names(request: Request, queue: str | None, listed: list[Row]) -> list[str]:
+    """Return the task names of the listed jobs and of the latest jobs, as suggestions."""
+    if request.state.hide_payloads:
+        return []
+    job_filter = {"queue": queue} if queue else {}
+    if has_release(request, "0003"):
+        job_filter["order"] = "descending"
+    source = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
+    values = {"filter": json.dumps(job_filter), "n": _JOBS_FOR_TASK_NAMES}
+    jobs = listed + select(request, [f"{_TASK} as task"], source, None, **values)
+    return sorted({job["task"] for job in jobs if 0 < len(job["task"] or "") <= MAX_SHOWN})
 
 
 def find_job(request: Request) -> Row:
@@ -128,6 +166,8 @@ def job(request: Request) -> Response:
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),
         reasons=client_of(request).explain_job(job_id),
+        blocked=blocked_by(request, found),
+        children=kept_children(request, found),
         graph=related_jobs(request, job_id),
         actions=offered(request, {found["state"]}),
     )

@@ -3,7 +3,13 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
-create or replace function _linked_children(parent_id bigint, after bigint, n integer)
+--         If direction is -1, the order is descending.
+create or replace function _linked_children(
+  parent_id bigint,
+  after bigint,
+  n integer,
+  direction integer default 1
+)
 returns bigint[]
 language plpgsql
 stable
@@ -15,6 +21,13 @@ set enable_sort = off
 set jit = off
 as $$
 begin
+  if direction < 0 then
+    return array(
+      select l.on_id from link l
+      where l.job_id = parent_id and -l.on_id > -after and l.child
+      order by -l.on_id
+      limit n);
+  end if;
   return array(
     select l.on_id from link l
     where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child

@@ -7,6 +7,7 @@
 --         therefore reads the same number of jobs in up to three ways: the whole queue, the next
 --         jobs of all queues by id, and an index on payload or state. The steps double, so the
 --         cost is proportional to that of the cheapest way, regardless of statistics.
+--         In descending order, "after" and "first" refer to that order.
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
 language plpgsql
@@ -17,6 +18,7 @@ set jit = off
 as $$
 declare
   sources text[] := _filter_sources(filter);
+  direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
   step integer := 250;
   whole_queue boolean := filter ->> 'queue' is not null;
@@ -33,12 +35,12 @@ begin
     return query
     select s.job_id, s.job_state
     from _scan_jobs(filter, indexed) s
-    where s.matches and s.job_id > last_id;
+    where s.matches and direction * s.job_id > direction * last_id;
     return;
   end if;
   if parent is not null and _linked_children(parent, 0, 1) <> '{}' then
     while n is null or wanted > 0 loop
-      indexed := _linked_children(parent, last_id, step);
+      indexed := _linked_children(parent, last_id, step, direction);
       for job_id, job_state in
         select s.job_id, s.job_state from _scan_jobs(filter, indexed) s where s.matches
       loop
@@ -50,13 +52,16 @@ begin
     end loop;
     return;
   end if;
-  while n is null or wanted > (select count(*) from unnest(ahead) i where i <= last_id) loop
-    select count(*) < step as complete, max(s.job_id) as last_id,
-      array_agg(s.job_id) filter (where s.matches and s.job_id > last_id) as ids,
-      array_agg(s.job_state) filter (where s.matches and s.job_id > last_id) as states
+  while n is null
+    or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
+  loop
+    select count(*) < step as complete, direction * max(direction * s.job_id) as last_id,
+      array_agg(s.job_id) filter (where s.matches and follows) as ids,
+      array_agg(s.job_state) filter (where s.matches and follows) as states
     into scan
     from _scan_jobs(
-      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s;
+      filter, after => case when not whole_queue then last_id end, n => step, sources => sources) s
+    cross join lateral (select direction * s.job_id > direction * last_id) f (follows);
     if whole_queue and not scan.complete then
       whole_queue := false;
       continue;
@@ -75,7 +80,7 @@ begin
       for job_id, job_state in
         select s.job_id, s.job_state
         from _scan_jobs(filter, indexed, sources => array[source]) s
-        where s.matches and s.job_id > last_id
+        where s.matches and direction * s.job_id > direction * last_id
       loop
         ahead := ahead || job_id;
         return next;

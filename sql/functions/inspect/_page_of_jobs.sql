@@ -1,4 +1,5 @@
--- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order.
+-- _page_of_jobs: returns the first n jobs after an id that match a filter, in id order or its
+-- reverse.
 --
 -- Locks:  none.
 -- Raises: 22023 for null or negative n.
@@ -15,7 +16,9 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 as $$
 declare
-  last_id bigint := after;
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := case when direction < 0 and coalesce(after, 0) = 0
+    then 9223372036854775807 else greatest(after, 0) end;
   wanted integer := n;
   ids bigint[];
   any_done boolean;
@@ -27,9 +30,14 @@ begin
   end if;
   -- This repeats only if a job has changed state or expired since the scan read the clock.
   while wanted > 0 loop
-    select array_agg(m.job_id), max(m.job_id), bool_or(m.job_state in ('done', 'cancelled'))
+    select array_agg(m.job_id), direction * max(direction * m.job_id),
+      bool_or(m.job_state in ('done', 'cancelled'))
     into ids, last_id, any_done
-    from (select * from _matching_jobs(filter, last_id, wanted) order by 1 limit wanted) m;
+    from (
+      select * from _matching_jobs(filter, last_id, wanted) x
+      order by direction * x.job_id
+      limit wanted
+    ) m;
     exit when ids is null;
     return query
     select a.*
@@ -38,7 +46,7 @@ begin
       and (filter ->> 'state' is null or filter -> 'state' ? a.state)
       -- retry_backoff is a null constant for done jobs, so a page without any skips history.
       and (a.retry_backoff is not null or any_done)
-    order by a.job_id;
+    order by direction * a.job_id;
     get diagnostics listed = row_count;
     exit when cardinality(ids) < wanted;
     wanted := wanted - listed;

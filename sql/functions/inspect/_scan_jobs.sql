@@ -5,6 +5,7 @@
 -- Notes:  It reads the jobs with the given ids, or the jobs of all queues that follow the id
 --         `after`. If both are null, it reads the jobs of the filter's queue, in no particular
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
+--         The direction in which jobs follow `after` is that of _filter_direction.
 --         Jobs that do not match are returned too, so that the caller knows how far the scan got.
 --         A name has several queue ids if the queue was dropped and created again.
 --         The branches of `stored` have no WHERE clause, which would keep the planner from merging
@@ -28,6 +29,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
   queue_name constant text := filter ->> 'queue';
   queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
@@ -79,7 +82,9 @@ begin
   scanned as (
     select s.* from selected s where ids is not null and s.id = any (ids)
     union all
-    (select s.* from selected s where after is not null and s.id > after order by s.id limit n)
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
     union all
     (select x.*
       from unnest(queue_ids) q (id)

@@ -1,7 +1,7 @@
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
 --
 -- Locks:  none.
--- Raises: as _check_job_filter and _page_of_jobs.
+-- Raises: as _check_job_filter and _page_of_jobs; 22023 for an unknown order.
 create or replace function find_jobs(filter jsonb, after bigint default 0, n integer default 100)
 returns setof all_jobs
 language plpgsql
@@ -10,7 +10,15 @@ security definer
 set search_path from current
 as $$
 begin
-  perform _check_job_filter(filter);
+  if jsonb_typeof(filter) = 'object' and filter ? 'order' then
+    perform _check_job_filter(filter - 'order');
+    if filter -> 'order' not in ('"ascending"', '"descending"') then
+      raise exception 'order must be ascending or descending'
+        using errcode = '22023', detail = format('order = %s', left(filter ->> 'order', 200));
+    end if;
+  else
+    perform _check_job_filter(filter);
+  end if;
   return query select * from _page_of_jobs(filter, after, n);
 end
 $$;
@@ -24,4 +32,7 @@ comment on function find_jobs is
   'task (the header of that name, or a dead letter''s original one), '
   'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
   'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
-  'since the enqueue). Unknown keys and null values are rejected. Errors: JQ001, JQ005, 22023.';
+  'since the enqueue). Unknown keys and null values are rejected. '
+  'Only this function also accepts the key order. If it is "descending" instead of "ascending", '
+  'the highest id comes first, and the ids are less than `after` unless that is 0. '
+  'Errors: JQ001, JQ005, 22023.';

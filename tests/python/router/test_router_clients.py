@@ -23,7 +23,7 @@ from support.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
 from support.cluster import routed_cluster
 from support.drivers import DRIVERS, KINDS
 from support.servers import wait_until
-from support.web import submit
+from support.web import all_pages, submit
 
 HOUR = timedelta(hours=1)
 QUEUES = ["q0", "q1", "q2"]
@@ -50,6 +50,14 @@ def client(cluster):
 def web(cluster):
     with TestClient(create_app(cluster.dsn, auth=lambda _: True)) as web:
         yield web
+
+
+def test_dashboard_lists_the_newest_jobs_of_all_shards_first(web, client):
+    ids = []
+    for queue in ("q2", "q0", "q1", "q0"):
+        ids += [job.job_id for job in client.enqueue_many(queue, range(30))]
+    assert all_pages(web, "/jobs?state=ready") == ids[::-1]
+    assert all_pages(web, "/jobs?state=ready&after=0") == sorted(ids)
 
 
 def test_dashboard_changes_only_confirmed_jobs(web, client):

@@ -78,6 +78,10 @@ def test_markup_stays_text_and_numbers_stay_exact_at_phone_width(page, url, clie
         assert "<i id=injected>" in page.inner_text("main"), path
         assert page.locator("#injected").count() == 0, path
         assert page.evaluate("document.documentElement.scrollWidth") == 360, path
+    page.goto(f"{url}/jobs")
+    expect(page.locator("[name=queue]")).to_be_hidden()
+    page.click("[for=show-filter]")
+    expect(page.locator("[name=queue]")).to_be_visible()
     page.goto(f"{url}/jobs/3")
     assert "".join(page.inner_text("#payload pre").split()) == NUMBERS.replace(" ", "")
 
@@ -94,7 +98,7 @@ def test_keyboard_theme_and_refresh_keep_their_state(page, url, client):
     page.keyboard.press("Enter")
     page.wait_for_url("**/jobs?queue=q")
     page.keyboard.type("jjk")
-    expect(page.locator(":focus")).to_have_text("#1")
+    expect(page.locator(":focus")).to_have_text("#2")
 
 
 def test_the_banner_shows_only_while_the_database_is_unreachable(page, serve, proxy, client):

@@ -184,7 +184,7 @@ def test_lists_counts_and_pictures_are_bounded(web, client, conn):
     assert 'href="?after=r58"' in queues
     assert re.findall(r"name=(r\d+)", web.get("/queues?after=r58").text) == ["r59", "r60"]
     assert "1,000+ jobs" in jobs
-    assert 'href="?queue=q&amp;after=50"' in jobs
+    assert 'href="?queue=q&amp;before=992"' in jobs
     assert web.get("/jobs/1").text.count('class="edge child"') == 30
 
 
@@ -224,7 +224,7 @@ def test_an_observer_sees_every_page_but_no_action(client, role):
 
 def test_bulk_actions_cover_the_jobs_on_later_pages(client, database):
     client.enqueue_many("q", range(51))
-    client.suspend(51)
+    client.suspend(1)
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert "/matching/resume" in web.get("/jobs?queue=q").text
         assert "/matching/resume" not in web.get("/jobs?queue=q&state=ready").text

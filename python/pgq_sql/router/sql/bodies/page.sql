@@ -2,13 +2,16 @@
 declare
   target record;
   fetched bigint;
+  descending constant boolean := {descending};
 begin
   for target in
     select * from _targets({queue}) t
-    -- The last shard is never excluded, so that one shard always validates the arguments.
+    -- The last shard in this order is never excluded, so that one shard always validates the arguments.
     where not t.optional
-      or t.number >= least(after >> 46, (select max(s.number) from shard s))
+      or case when descending then after = 0 or t.number <= greatest(after >> 46, 0)
+        else t.number >= least(after >> 46, (select max(s.number) from shard s)) end
       or after is null
+    order by case when descending then -t.number else t.number end
   loop
     return query select * from _on_{name}(target.number, target.optional{arguments});
     get diagnostics fetched = row_count;
