@@ -20,6 +20,7 @@ from typing import Any, get_args
 import typer
 
 from pgq_sql.cli import app
+from pgq_sql.cli._syntax import QUEUE_OPTION
 
 ROOT = Path(__file__).resolve().parents[1]
 NOTES = ROOT / "tools" / "cli_reference.md"
@@ -61,6 +62,8 @@ def render(notes: str) -> str:
     for name, command in commands.items():
         text = sections.get(name, "")
         own = _without(options[name], common)
+        if any(one.name == QUEUE_OPTION for one in command.params):
+            del own["--queue"]  # the general part describes it
         blocks += [f"{'###' if ' ' in name else '##'} {name}", *_introduction(name, command)]
         if (others := _without(own, filters)) != own:
             own = others

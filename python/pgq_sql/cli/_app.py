@@ -12,13 +12,14 @@ from typing import Annotated, Any, NoReturn, cast, get_args
 
 import psycopg
 import typer
-from typer.core import TyperGroup
 
 from .._schema import _install
 from ..errors import PgqError
+from ._command import CONNECTION_OPTIONS
 from ._host import Host, current_host
 from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
 from ._output.values import single_line
+from ._syntax import Command, Group
 
 COMMANDS = {
     name: (panel, module)
@@ -51,8 +52,12 @@ COMMANDS = {
 }
 """The help panel of each command and its module in `_commands`, in the order of `pgq --help`."""
 
-_CONTEXT_SETTINGS = {"default_map": {"help": False}}
-"""Typer would import pydantic to validate None, its own default for `--help`."""
+_COMPLETION_OPTIONS = ("install_completion", "show_completion")
+_CONTEXT_SETTINGS = {
+    "help_option_names": ["-h", "--help"],
+    # Typer would import pydantic to validate None, the default of its own options.
+    "default_map": dict.fromkeys(("help", *_COMPLETION_OPTIONS), False),
+}
 
 
 @cache
@@ -60,11 +65,14 @@ def _load(name: str, panel: str, module_name: str) -> Any:
     """Import a command: the module's `group` of subcommands, or else its function of that name."""
     module = vars(import_module(f"._commands.{module_name}", __package__))
     parent = typer.Typer()
+    settings: dict[str, Any] = {"rich_help_panel": panel, "context_settings": _CONTEXT_SETTINGS}
     if "group" in module:
-        parent.add_typer(module["group"], name=name, rich_help_panel=panel)
+        for subcommand in module["group"].registered_commands:
+            subcommand.cls, subcommand.context_settings = Command, _CONTEXT_SETTINGS
+        parent.add_typer(module["group"], name=name, cls=Group, **settings)
         return typer.main.get_group(parent).commands[name]
     function = module[name.replace("-", "_") + "_" * iskeyword(name)]
-    parent.command(name, rich_help_panel=panel, context_settings=_CONTEXT_SETTINGS)(function)
+    parent.command(name, cls=Command, **settings)(function)
     loaded = typer.main.get_group(parent).commands[name]
     for parameter in loaded.params:
         _skip_validation_of_text(parameter, function.__annotations__[parameter.name])
@@ -84,15 +92,20 @@ def _skip_validation_of_text(parameter: Any, annotation: object) -> None:
         parameter.process_value = lambda _context, value: value
 
 
-def _adapt(command: Any, host: Host) -> Any:
+def _adapt_parameters(command: Any, host: Host) -> None:
     """Change the parameters of a command for which a host has values."""
     for parameter in command.params:
-        if parameter.name in ("dsn", "schema"):
+        if parameter.name in CONNECTION_OPTIONS:
             parameter.hidden = True
         elif parameter.name == "handlers":
             parameter.required, parameter.default = False, host.handlers
             parameter.show_default = False
             parameter.help += " Default: the project's tasks."
+
+
+def _adapt(command: Any, host: Host) -> Any:
+    """Adapt a command and its subcommands to a host."""
+    _adapt_parameters(command, host)
     for subcommand in getattr(command, "commands", {}).values():
         _adapt(subcommand, host)
     return command
@@ -113,10 +126,20 @@ class _LazyCommands(Mapping[str, Any]):
         return len(COMMANDS)
 
 
-class _LazyGroup(TyperGroup):
+class _LazyGroup(Group):
     def __init__(self, **settings: Any) -> None:
         settings["commands"] = ChainMap(settings["commands"], cast("Any", _LazyCommands()))
         super().__init__(**settings)
+        for parameter in self.params:
+            if parameter.name in CONNECTION_OPTIONS:
+                _skip_validation_of_text(parameter, root.__annotations__[parameter.name])
+        if host := current_host.get():
+            _adapt_parameters(self, host)
+
+    def get_params(self, ctx: Any) -> list[Any]:
+        # The shell cannot complete the arguments of a host.
+        omitted = _COMPLETION_OPTIONS if current_host.get() else ()
+        return [one for one in super().get_params(ctx) if one.name not in omitted]
 
 
 app = typer.Typer(
@@ -124,7 +147,6 @@ app = typer.Typer(
     cls=_LazyGroup,
     context_settings=_CONTEXT_SETTINGS,
     invoke_without_command=True,
-    add_completion=False,
     pretty_exceptions_enable=False,
 )
 
@@ -144,6 +166,12 @@ def root(
             "--version", is_eager=True, callback=_print_version_and_exit, help="Print the version."
         ),
     ] = False,
+    dsn: Annotated[  # noqa: ARG001 (the commands read these two from the context)
+        str | None, typer.Option(help="Connection string. Default: PGQ_DSN.")
+    ] = None,
+    schema: Annotated[  # noqa: ARG001
+        str | None, typer.Option(help="Schema in which pgq_sql is installed.")
+    ] = None,
 ) -> None:
     """A job queue in PostgreSQL."""
     if context.invoked_subcommand is None:

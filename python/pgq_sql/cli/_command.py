@@ -9,6 +9,7 @@ from inspect import Parameter
 from typing import Annotated, Any, get_args
 
 import typer
+from typer.models import ArgumentInfo
 
 from .._schema._install import SCHEMA
 from ..client import Client
@@ -18,6 +19,8 @@ from ._input.options import OptionGroup
 from ._output.messages import FAILED
 from ._output.tables import Table
 from ._output.values import print_json
+from ._queue_names import completions, suggesting_queue
+from ._syntax import QUEUE_ARGUMENTS, QUEUE_OPTION
 
 _DSN = typer.Option(envvar="PGQ_DSN", help="Connection string. Default: libpq's PG* variables.")
 _SCHEMA = typer.Option(help="Schema in which pgq_sql is installed.")
@@ -29,6 +32,19 @@ COMMON_OPTIONS: dict[str, tuple[object, object]] = {
     "as_json": (Annotated[bool, _JSON], False),
 }
 """The annotation and the default of each option that all commands have."""
+
+CONNECTION_OPTIONS = ("dsn", "schema")
+"""The common options that may also come before the command."""
+
+_QUEUE = typer.Option("--queue", "-q", metavar="QUEUE", help="The same as the argument.")
+_NAMES_OF_QUEUES = (
+    *QUEUE_ARGUMENTS,
+    QUEUE_OPTION,
+    "queue_argument",
+    "letters",
+    "dead_letter_queue",
+)
+"""The parameters for which a shell completes queue names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,8 +92,7 @@ class Invocation:
 
     def is_given(self, name: str) -> bool:
         """Return whether an option is on the command line, not from a default or a variable."""
-        source = self.context.get_parameter_source(name)
-        return source is not None and source.name == "COMMANDLINE"
+        return name in _given(self.context)
 
     def reject(self, condition: str, *names: str) -> None:
         """Raise a usage error if one of the options is on the command line."""
@@ -104,13 +119,19 @@ def command(
                 parameters += groups[own.name]
             else:
                 parameters.append(own.replace(kind=Parameter.KEYWORD_ONLY))
+        _add_queue_conventions(parameters)
         for name, (annotation, default) in COMMON_OPTIONS.items():
             if annotation := overrides.get(name, annotation):
                 parameters.append(_parameter(name, annotation, default))
 
         @wraps(function)
         def run(context: typer.Context, **values: Any) -> None:
+            values.pop(QUEUE_OPTION, None)  # the parser has moved its value to the argument
             common = {name: values.pop(name, one[1]) for name, one in COMMON_OPTIONS.items()}
+            for name, value in _connection_options(context).items():
+                if name not in context.params:
+                    raise typer.BadParameter(f"--{name} cannot be used with {context.info_name}")
+                common[name] = value
             for name, options in groups.items():
                 values[name] = {
                     option.name: value
@@ -121,14 +142,15 @@ def command(
                 invocation = Invocation(context, capability, cleanup, **common)
                 if host := current_host.get():
                     invocation.reject(
-                        f"with {host.name}, which reads the settings", "dsn", "schema"
+                        f"with {host.name}, which reads the settings", *CONNECTION_OPTIONS
                     )
                     # A command without --schema does not work on an existing installation.
                     uses_settings = overrides.get("schema", True)
                     invocation.dsn, invocation.schema = (
                         host.database() if uses_settings else ("", SCHEMA)
                     )
-                result = function(invocation, **values)
+                with suggesting_queue(invocation.dsn, invocation.schema):
+                    result = function(invocation, **values)
             if result is not None:
                 result.print(common["as_json"])
                 if result.failed:
@@ -139,6 +161,35 @@ def command(
         return run
 
     return decorate
+
+
+def _given(context: Any) -> dict[str, Any]:
+    """Return the values on the command line, before and after the command. The last one counts."""
+    values = _given(context.parent) if context.parent else {}
+    for name, value in context.params.items():
+        source = context.get_parameter_source(name)
+        if source is not None and source.name == "COMMANDLINE":
+            values[name] = value
+    return values
+
+
+def _connection_options(context: typer.Context) -> dict[str, str]:
+    return {name: value for name, value in _given(context).items() if name in CONNECTION_OPTIONS}
+
+
+def _add_queue_conventions(parameters: list[Parameter]) -> None:
+    """Add `--queue` if an argument is a queue, and let a shell complete all queue names."""
+    declared = {one.name: get_args(one.annotation)[1] for one in parameters[1:]}
+    if any(isinstance(declared.get(name), ArgumentInfo) for name in QUEUE_ARGUMENTS):
+        parameters.append(_optional(QUEUE_OPTION, Annotated[list[str] | None, _QUEUE]))
+        declared[QUEUE_OPTION] = _QUEUE
+    for name in declared.keys() & _NAMES_OF_QUEUES:
+        declared[name].autocompletion = _complete_queue
+
+
+def _complete_queue(context: typer.Context, incomplete: str) -> list[str]:
+    options = context.params | _connection_options(context)
+    return completions(options.get("dsn") or "", options.get("schema") or SCHEMA, incomplete)
 
 
 def _parameter(name: str, annotation: object, default: object) -> Parameter:

@@ -77,6 +77,7 @@ class TestEnqueue:
         # `options` passes arguments of later schema releases, and has no flag.
         assert parameters - options == {"self", "options", "conn"}
         assert options - parameters == {
+            "queue_option",
             *("many", "group_field", "dedup_field", "external_id_field"),
             *("context", "dsn", "schema", "as_json"),
         }

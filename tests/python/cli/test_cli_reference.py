@@ -34,7 +34,7 @@ def named_flags(text):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_a_section_has_exactly_the_options_of_its_command(sections, name):
     text, own = sections[name], flags(COMMANDS[name])
-    common = {"--dsn", "--schema", "--json"}
+    common = {"--dsn", "--schema", "--json", "--queue", "-q"}
     filters = named_flags(sections["Filters"]) if "(#filters)" in text else set()
     # A reference to another command names only the first spelling of each option.
     described = {flag.replace("--no-", "--") for flag in named_flags(text) | filters | common}

@@ -1,10 +1,12 @@
 """Commands that drop, purge, pause, resume and sweep queues."""
 
+from dataclasses import replace
 from typing import Annotated
 
 import typer
 
 from ...client import Client
+from ...client._views import missing_shards
 from ...errors import PgqError, QueueNotFound
 from ...models import Swept
 from .._command import Invocation, Result, command
@@ -12,13 +14,16 @@ from .._connection import warn_of_missing_shards
 from .._input.options import Queue, Yes, confirm, integer_option
 from .._operations.changes import call_for_each, changes
 from .._operations.compatibility import UNFINISHED, sweep_is_unfinished
-from .._output.messages import progress
+from .._output.messages import NO_QUEUES, print_note, progress, warn
 from .._output.tables import Table
 from .._output.values import pluralize
+from .._queue_names import queue_names
 
 SWEEP_BATCH = 1000
 """The default of `sweep -n`, which is also the SQL function's default."""
 Names = Annotated[list[str], typer.Argument(metavar="QUEUE", help="Queue names.")]
+NamesOrAll = Annotated[list[str] | None, typer.Argument(metavar="QUEUE", help="Queue names.")]
+All = Annotated[bool, typer.Option("--all", help="Select all queues that exist now.")]
 
 
 @command("admin")
@@ -54,17 +59,35 @@ def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
 
 
 @command("admin")
-def pause(ctx: Invocation, queue: Names) -> Result:
+def pause(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
     """Pause queues, so that claims return no jobs. Running jobs and enqueue are not affected."""
-    changed = _change_queues(ctx.client, "pause_queue", queue, for_jobs="suspend")
-    return changes("queue", changed, "paused", "was already paused")
+    names, is_complete = _select(ctx, queue, everything)
+    changed = _change_queues(ctx.client, "pause_queue", names, for_jobs="suspend")
+    result = changes("queue", changed, "paused", "was already paused")
+    return replace(result, failed=not is_complete)
 
 
 @command("admin")
-def resume(ctx: Invocation, queue: Names) -> Result:
+def resume(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
     """Resume paused queues. For suspended jobs, see resume-jobs."""
-    changed = _change_queues(ctx.client, "resume_queue", queue, for_jobs="resume-jobs")
-    return changes("queue", changed, "resumed", "was not paused")
+    names, is_complete = _select(ctx, queue, everything)
+    changed = _change_queues(ctx.client, "resume_queue", names, for_jobs="resume-jobs")
+    result = changes("queue", changed, "resumed", "was not paused")
+    return replace(result, failed=not is_complete)
+
+
+def _select(ctx: Invocation, names: list[str] | None, everything: bool) -> tuple[list[str], bool]:
+    """Return the selected queues, and False if a router omits a shard from all queues."""
+    if bool(names) == everything:
+        raise typer.BadParameter("specify either queue names or --all", param_hint="QUEUE")
+    if names:
+        return names, True
+    names = queue_names(ctx.client)
+    if missing := missing_shards(ctx.client):
+        warn(missing)
+    elif not names:
+        print_note(NO_QUEUES)
+    return names, not missing
 
 
 def _change_queues(client: Client, method: str, names: list[str], for_jobs: str) -> dict[str, bool]:

@@ -49,9 +49,8 @@ def schedules(ctx: Invocation) -> Result | None:
     subcommand = ctx.context.invoked_subcommand
     if subcommand is None:
         return _list(ctx.client)
-    for name in filter(ctx.is_given, ctx.context.params):
-        option = "--" + name.removeprefix("as_")
-        raise typer.BadParameter(f"must come after {subcommand}", param_hint=option)
+    if ctx.as_json:
+        raise typer.BadParameter(f"must come after {subcommand}", param_hint="--json")
     return None
 
 

@@ -58,7 +58,9 @@ def worker(
     ],
     queue: Annotated[
         list[str] | None,
-        typer.Option(help="With Tasks, serve only this queue or pattern. Repeatable."),
+        typer.Option(
+            "--queue", "-q", help="With Tasks, serve only this queue or pattern. Repeatable."
+        ),
     ] = None,
     client: Annotated[
         str | None,

@@ -27,17 +27,43 @@ def json_value(text: str) -> Raw:
     except RecursionError as error:
         raise typer.BadParameter("the JSON value is nested too deeply") from error
     except json.JSONDecodeError as error:
-        line = f"line {error.lineno}, " if "\n" in text.rstrip() else ""
-        raise typer.BadParameter(
-            f"not JSON: {error.msg.removesuffix(' at')} at {line}column {error.colno}"
-            + _syntax_hint(error)
-        ) from error
+        several = "For several jobs, use enqueue --many with one value per line"
+        raise typer.BadParameter(_describe(error, several)) from error
+    except MemoryError:
+        raise typer.BadParameter(too_large(text)) from None
     except ValueError as error:
         raise typer.BadParameter(f"not JSON: {error}") from error
     return Raw(text)
 
 
-def _syntax_hint(error: json.JSONDecodeError) -> str:
+def syntax_error(line: str) -> str | None:
+    """Return why a line is not JSON. The values are not kept, so this needs little memory."""
+    try:
+        _SYNTAX.decode(line)
+    except json.JSONDecodeError as error:
+        return _describe(error, "Put each value on its own line")
+    except ValueError as error:
+        return f"not JSON: {error}"
+    except (RecursionError, MemoryError):  # the server has its own limits
+        pass
+    return None
+
+
+def too_large(text: str) -> str:
+    """Return the message for a value that does not fit in memory."""
+    return (
+        f"out of memory: the JSON value of {len(text):,} characters is too large. "
+        "Split it, or store the data elsewhere"
+    )
+
+
+def _describe(error: json.JSONDecodeError, if_several: str) -> str:
+    line = f"line {error.lineno}, " if "\n" in error.doc.rstrip() else ""
+    cause = f"{error.msg.removesuffix(' at')} at {line}column {error.colno}"
+    return f"not JSON: {cause}{_syntax_hint(error, if_several)}"
+
+
+def _syntax_hint(error: json.JSONDecodeError, if_several: str) -> str:
     before, rest = error.doc[: error.pos].rstrip(), error.doc[error.pos :]
     if rest.startswith(tuple("'\u2018\u2019\u201c\u201d\u201e")):
         return '. JSON requires straight double quotes (")'
@@ -50,7 +76,7 @@ def _syntax_hint(error: json.JSONDecodeError) -> str:
     if re.match(r",\s*([]}]|$)", "," + rest if before.endswith(",") and rest else rest):
         return ". Remove the trailing comma"
     if error.msg == "Extra data" and rest.startswith(("{", "[")):
-        return ". For several jobs, use enqueue --many with one value per line"
+        return f". {if_several}"
     if rest and not rest[0].isprintable():
         return f". Remove or escape the invisible character U+{ord(rest[0]):04X}"
     return ""
@@ -66,6 +92,11 @@ def json_object(text: str) -> Raw:
 
 def _reject_constant(name: str) -> NoReturn:
     raise ValueError(f"{name} is not JSON")
+
+
+_SYNTAX = json.JSONDecoder(
+    object_hook=len, parse_constant=_reject_constant, parse_float=len, parse_int=len
+)
 
 
 def dumps(value: object) -> str:

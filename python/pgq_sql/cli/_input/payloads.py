@@ -15,11 +15,12 @@ from ...client import Client
 from ...client._internal import database_of
 from ...errors import NotAllowed
 from .._output.messages import warn
-from .lines import Limit, numbered_lines, read_text
-from .parsers import Raw, json_value
+from .lines import CHUNK, Limit, numbered_lines, read_text
+from .parsers import Raw, json_value, too_large
 
 MAX_PAYLOAD = 268_435_455
 """The highest `max_payload` that a queue can have."""
+EXPORT_FORMAT = "pgq_sql.export"
 
 
 def payload_limit(
@@ -65,15 +66,17 @@ def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
     payloads: dict[str, Raw] = {}
     for number, line in numbered_lines(file, limit):
         location = f"line {number}"
+        if not payloads and _is_export_header(line):
+            raise typer.BadParameter(
+                "the input is an export, whose lines are not payloads. "
+                f"Load it with: pgq import {shlex.quote(file)}",
+                param_hint="--many",
+            )
         try:
             payloads[location] = _parse(line, location)
         except typer.BadParameter as error:
-            if not payloads and _is_incomplete(line):
-                command = _jq(".[]" if line.lstrip().startswith("[") else ".", file)
-                error.message = (
-                    "the value is incomplete. --many reads JSON Lines, which has one value on "
-                    f"each line. Convert the input with: {command}"
-                )
+            if not payloads and (advice := conversion_advice(line, file, "--many")):
+                error.message = advice
             raise
     if len(payloads) == 1 and line.lstrip().startswith("["):
         warn(
@@ -83,10 +86,30 @@ def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
     return payloads
 
 
+def _is_export_header(line: str) -> bool:
+    if EXPORT_FORMAT in line and len(line) < CHUNK:
+        with suppress(ValueError, RecursionError):
+            match json.loads(line):
+                case {"type": "header", "format": name}:
+                    return bool(name == EXPORT_FORMAT)
+    return False
+
+
+def conversion_advice(first_line: str, file: str, reader: str) -> str | None:
+    """Return how to convert the input to JSON Lines, if its first value spans several lines."""
+    if not _is_incomplete(first_line):
+        return None
+    command = _jq(".[]" if first_line.lstrip().startswith("[") else ".", file)
+    return (
+        f"the value is incomplete. {reader} reads JSON Lines, which has one value on each line. "
+        f"Convert the input with: {command}"
+    )
+
+
 def _is_incomplete(line: str) -> bool:
     try:
-        json.loads(line, parse_int=str)
-    except (json.JSONDecodeError, RecursionError) as error:
+        json.loads(line, object_hook=len, parse_int=len)
+    except (json.JSONDecodeError, RecursionError, MemoryError) as error:
         return getattr(error, "pos", None) == len(line)
     return False
 
@@ -106,8 +129,11 @@ def field_values(payloads: Mapping[str, Raw], field: str, option: str) -> list[s
     """Return the value of a top-level string or number field of each payload."""
     keys = []
     for location, payload in payloads.items():
-        # Keep numbers exactly as they were written.
-        value = json.loads(payload.text, parse_float=str, parse_int=str)
+        try:
+            # Keep numbers exactly as they were written.
+            value = json.loads(payload.text, parse_float=str, parse_int=str)
+        except MemoryError:
+            raise typer.BadParameter(too_large(payload.text), param_hint=location) from None
         key = value.get(field) if isinstance(value, dict) else None
         if not isinstance(key, str):
             raise typer.BadParameter(

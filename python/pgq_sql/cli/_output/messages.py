@@ -17,6 +17,8 @@ from .values import format_count, single_line
 
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
 NO_QUEUES = "no queues yet; create one with: pgq create NAME"
+SUGGESTION = "Did you mean"
+"""The start of an error's note that names a similar queue."""
 
 
 def fail(message: str, code: int) -> NoReturn:
@@ -49,6 +51,8 @@ def format_error(error: BaseException) -> str:
         option = " (or pass --create-queues)" if "--create-queues" in rest else ""
         rest = f"Create it with: pgq create {shlex.quote(name[1])}{option}"
         rest = host.queue_hint if host else rest
+        notes = getattr(error, "__notes__", ())
+        rest = " ".join([*(note for note in notes if note.startswith(SUGGESTION)), rest])
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 

@@ -1,0 +1,59 @@
+"""Looks up queue names, to complete them in a shell and to correct a mistyped one."""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from difflib import get_close_matches
+from threading import Thread
+
+import psycopg
+
+from ..client import Client
+from ..client._internal import database_of
+from ..errors import PgqError, QueueNotFound
+from ._output.messages import SUGGESTION
+
+COMPLETION_TIMEOUT, SUGGESTION_TIMEOUT = 1.0, 10.0
+"""The number of seconds after which the names are no longer worth waiting for."""
+
+
+def queue_names(client: Client) -> list[str]:
+    """Return the names of all queues in order."""
+    return sorted(
+        name for (name,) in database_of(client).query("select queue from {schema}.queues")
+    )
+
+
+def _available_names(dsn: str, schema: str, timeout: float) -> list[str]:
+    """Return the names, or none if the database is slow, unreachable or does not show them."""
+    names: list[str] = []
+
+    def read() -> None:
+        with suppress(PgqError, psycopg.Error, ValueError), Client(dsn, schema=schema) as client:
+            names.extend(queue_names(client))
+
+    # A thread bounds the host lookup, the connection and the query together.
+    thread = Thread(target=read, daemon=True)
+    thread.start()
+    thread.join(timeout)
+    return names.copy()
+
+
+def completions(dsn: str, schema: str, prefix: str) -> list[str]:
+    """Return the names that start with a prefix."""
+    names = _available_names(dsn, schema, COMPLETION_TIMEOUT)
+    return [name for name in names if name.startswith(prefix)]
+
+
+@contextmanager
+def suggesting_queue(dsn: str, schema: str) -> Iterator[None]:
+    """Add a note with the most similar existing name to a `QueueNotFound` error."""
+    try:
+        yield
+    except QueueNotFound as error:
+        if missing := re.fullmatch(r'queue "(.*)"', error.detail or ""):
+            names = _available_names(dsn, schema, SUGGESTION_TIMEOUT)
+            by_lower = {name.lower(): name for name in names if name != missing[1]}
+            for nearest in get_close_matches(missing[1].lower(), by_lower, n=1):
+                error.add_note(f'{SUGGESTION} "{by_lower[nearest]}"?')
+        raise
