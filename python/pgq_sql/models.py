@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
+from ._action_outcomes import ACTION_OUTCOMES
 from .words import Ended, Extended, Made, Severity, State
 
 
@@ -294,6 +295,11 @@ class JobChange:
     job_id: int
     outcome: str
     next_cursor: str | None
+
+    @property
+    def changed(self) -> bool:
+        """Whether the action changed the job. Otherwise `outcome` says why it was skipped."""
+        return self.outcome in ACTION_OUTCOMES.values()
 
 
 @dataclass(frozen=True, slots=True)

@@ -1303,6 +1303,72 @@ $$;
 
 comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
 
+create or replace function _count_by_error(filter jsonb, bound integer)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := array[target.id];
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
+end
+$$;
+
+comment on function _count_by_error is 'Private: counts the latest dead jobs and dead letters that match a filter, by their last error.';
+
 create or replace function _count_deferred_unparks(queue_id bigint, bound bigint)
 returns bigint
 language plpgsql
@@ -3525,6 +3591,7 @@ as $$
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
@@ -4050,7 +4117,7 @@ declare
   wanted integer := n;
   scan record;
   source text;
-  parent constant bigint := filter ->> 'parent_id';
+  parent constant bigint := (filter ->> 'parent_id')::bigint;
   indexed bigint[] := coalesce(
     _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
   -- Matches from an index count towards n once the scan by id has passed them.
@@ -6205,7 +6272,7 @@ declare
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
   listed_ids constant bigint[] := _filter_ids(filter);
-  only_parent constant bigint := filter ->> 'parent_id';
+  only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
@@ -8292,47 +8359,10 @@ language plpgsql
 stable
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-declare
-  target constant queue := case when queue is not null then _find_queue(queue) end;
-  origin_ids bigint[];
-  letter_queue_ids bigint[];
 begin
-  perform _check_bound(bound);
-  if queue is null then
-    select array_agg(distinct v.id),
-      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
-    into origin_ids, letter_queue_ids
-    from queue v;
-  else
-    origin_ids := array[target.id];
-    letter_queue_ids := array[target.dead_letter_queue_id, (
-      select target.id from queue o
-      where o.dead_letter_queue_id = target.id and o.current limit 1)];
-  end if;
   return query
-  with dead as (
-    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.dead_at
-      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
-    ) d
-    union all
-    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
-    cross join _scan_dead_letters(q.id, bound) l
-    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
-  )
-  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
-  from dead d
-  group by 1, 2, 3, 4
-  order by 5 desc, 8 desc;
+  select * from _count_by_error(jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
 end
 $$;
 
@@ -8373,6 +8403,33 @@ begin
   order by 1;
 end
 $$;
+
+create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return query select * from _count_by_error(filter, bound);
+end
+$$;
+
+comment on function count_matching_by_error is
+  'Like count_dead_by_error, but counts only the jobs that match a filter; see find_jobs. The key '
+  'queue selects an origin or a dead-letter queue. `bound` limits the jobs that are read, whether '
+  'or not they match. Errors: JQ001, JQ005, 22023.';
 
 create or replace function create_queue(
   queue text,

@@ -141,6 +141,15 @@ class _LazyGroup(Group):
         omitted = _COMPLETION_OPTIONS if current_host.get() else ()
         return [one for one in super().get_params(ctx) if one.name not in omitted]
 
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        if args[0] == "retry" and not ctx.resilient_parsing:
+            fail(
+                "no such command 'retry'. To run a dead job again: pgq redrive ID."
+                " To retry a scheduled job now: pgq promote ID",
+                USAGE,
+            )
+        return super().resolve_command(ctx, args)
+
 
 app = typer.Typer(
     name="pgq",

@@ -25,7 +25,7 @@ declare
   wanted integer := n;
   scan record;
   source text;
-  parent constant bigint := filter ->> 'parent_id';
+  parent constant bigint := (filter ->> 'parent_id')::bigint;
   indexed bigint[] := coalesce(
     _filter_ids(filter), _jobs_with_external_id(filter ->> 'external_id'));
   -- Matches from an index count towards n once the scan by id has passed them.

@@ -40,7 +40,7 @@ declare
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
   listed_ids constant bigint[] := _filter_ids(filter);
-  only_parent constant bigint := filter ->> 'parent_id';
+  only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';

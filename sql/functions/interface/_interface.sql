@@ -104,6 +104,7 @@ as $$
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),

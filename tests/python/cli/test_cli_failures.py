@@ -67,7 +67,7 @@ def test_dead_filters_and_reports_its_limits(database, client, monkeypatch):
     monkeypatch.setattr(listing, "BOUND", 2)
     assert "latest 2 jobs" in pgq(database, "dead", "--by-error").err
     assert pgq(database, "dead", "--by-error", "--all").err == ""
-    assert_usage_error("dead --by-error --worker me")
+    assert_usage_error("dead --by-error --after 1")
 
 
 def test_errors_across_releases(empty_database):

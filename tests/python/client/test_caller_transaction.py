@@ -223,6 +223,7 @@ def call_every_method(call, role, forever):
     record("explain_job", job.job_id + 1)
     record("job_links", job.job_id, 5)
     record("count_dead_by_error", "q")
+    record("count_matching_by_error", {"queue": "q"})
     record("count_dead_letters")
     record("alter_queue", "q", dead_group="block")
     record("enqueue_many", "q", [1, 2, 3], group_keys=[SPECIAL, SPECIAL, None])

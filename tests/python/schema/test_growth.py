@@ -186,6 +186,7 @@ CALLS = {
     "count_dead_letters": "count_dead_letters('routed')",
     "count_jobs": ["count_jobs('plain')", per_queue("count_jobs()")],
     "count_matching": 'count_matching(\'{{"queue": "plain"}}\')',
+    "count_matching_by_error": """count_matching_by_error('{{"queue": "q", "task": "t"}}', 10)""",
     "find_jobs": 'find_jobs(\'{{"queue": "plain"}}\')',
     "list_jobs": [
         "list_jobs('plain')",

@@ -5,23 +5,18 @@ from typing import Annotated
 
 import typer
 
+from ..._action_outcomes import ACTION_OUTCOMES
 from ...filters import JobFilter
 from ...words import JobAction
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, id_argument
-from .._operations.changes import SUCCESS, call_for_each, change_matching
+from .._operations.changes import NO_CHANGE_NEEDED, call_for_each, change_matching
 from .._output.tables import Table
 
 JobIds = Annotated[list[int], id_argument("Job ids.")]
 OptionalIds = Annotated[list[int] | None, id_argument("Job ids.")]
 Cascade = Annotated[bool, typer.Option("--cascade", help="Also cancel their descendants.")]
-
-NO_CHANGE_NEEDED = {
-    "promote": ("ready", "running"),
-    "resume": ("ready", "running", "scheduled", "waiting"),
-}
-"""The states that count as success although the action did not change the job."""
 
 
 @command("admin")
@@ -86,7 +81,7 @@ def _change(
             ctx, action, job_filter, dry_run=dry_run, cascade=cascade, confirmed=yes
         )
     results = call_for_each(ctx.client, action, job_ids, **({"cascade": True} if cascade else {}))
-    return _outcomes(results, SUCCESS[action], *NO_CHANGE_NEEDED.get(action, ()))
+    return _outcomes(results, ACTION_OUTCOMES[action], *NO_CHANGE_NEEDED.get(action, ()))
 
 
 def _outcomes(results: Mapping[int, str], *successes: str) -> Result:

@@ -10,11 +10,10 @@ import typer
 from ...client import Client
 from ...client._internal import database_of
 from ...models import Letter, Outcome
-from ...words import State
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
-from .._operations import compatibility
+from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
 from .._output.messages import note_dead_letters, progress
 from .._output.tables import Table
@@ -49,7 +48,7 @@ def redrive(
     n: Limit = None,
     dry_run: DryRun = False,
 ) -> Result:
-    """Requeue dead jobs and reset their attempts."""
+    """Requeue dead jobs and reset their attempts. Exit with 1 if any is skipped."""
     check_selection(
         {"ids": dead_ids, "--letters": letters, A_FILTER: job_filter}, {"-n": n is not None}
     )
@@ -61,13 +60,33 @@ def redrive(
         note_dead_letters(compatibility.dead_letters(client), queue, hint)
     if job_filter.keys() - {"queue"}:
         return change_matching(ctx, "redrive", job_filter, dry_run=dry_run, n=n)
-    if dead_ids or dry_run:
-        results = client.redrive(dead_ids or None, queue=queue, n=n, dry_run=dry_run)
+    if queue is None:
+        # The dry run of redrive does not examine parents, and its error names only the parent.
+        outcomes = skipped.predict_redrive(client, dead_ids or [])
+        left = {job_id: why for job_id, why in outcomes.items() if why == skipped.PARENT_ENDED}
+        results = [] if left else client.redrive(dead_ids, dry_run=dry_run)
     else:
-        step = partial(client.redrive, queue=queue)
-        results = _in_batches(ctx, "redriven", _count(client, queue, "dead", n), step)
+        results, left = _redrive_queue(ctx, queue, n, dry_run)
+    skipped.report_skipped(left, dry_run=dry_run)
     rows = ((item.job_id, ("would be " if dry_run else "") + item.outcome) for item in results)
-    return Result(results, Table(("id", "outcome"), rows, if_empty="no dead jobs"))
+    if_empty = "no job redriven" if left else "no dead jobs"
+    return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=bool(left))
+
+
+def _redrive_queue(
+    ctx: Invocation, queue: str, n: int | None, dry_run: bool
+) -> tuple[list[Outcome], dict[int, str]]:
+    """Redrive the oldest dead jobs of a queue. Also return why each of the others was skipped."""
+    client = ctx.client
+    step = partial(client.redrive, queue=queue)
+    selected = skipped.oldest_dead(client, queue, n)
+    if dry_run or not selected:
+        results = step(n=n, dry_run=dry_run)
+    else:
+        results = _in_batches(ctx, "redriven", len(selected), step, counts_skipped=True)
+    others = set(selected) - {item.job_id for item in results}
+    missing = len(selected) - len(results)
+    return results, skipped.left_dead(client, "redrive", others, missing)
 
 
 def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:
@@ -75,10 +94,15 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
     if dry_run:
         results = step(n, dry_run=True)
     else:
-        results = _in_batches(ctx, "replayed", _count(ctx.client, letters, "ready", n), step)
+        results = _in_batches(ctx, "replayed", _count_ready(ctx.client, letters, n), step)
     names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
     rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
-    return Result(results, Table(names, rows, if_empty="no dead letters"))
+    left = {}
+    if n is None or len(results) < n:
+        left = skipped.letters_not_ready(ctx.client, letters, [item.letter_id for item in results])
+    skipped.report_skipped(left, dry_run=dry_run)
+    if_empty = "no dead letter replayed" if left else "no dead letters"
+    return Result(results, Table(names, rows, if_empty=if_empty), failed=bool(left))
 
 
 @command("admin")
@@ -91,7 +115,7 @@ def discard(
     yes: Yes = False,
     dry_run: DryRun = False,
 ) -> Result:
-    """Permanently delete dead jobs."""
+    """Permanently delete dead jobs. Exit with 1 if any is skipped."""
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
@@ -104,34 +128,50 @@ def discard(
         note_dead_letters(compatibility.dead_letters(ctx.client), queue)
     if in_batches:
         return change_matching(ctx, "discard", job_filter, dry_run=dry_run, n=n, confirmed=yes)
+    selected = [] if queue is None else skipped.oldest_dead(ctx.client, queue, n)
     count = ctx.client.discard_dead(dead_ids or None, queue=queue, n=n)
-    return Result({"discarded": count}, f"{pluralize(count, 'dead job')} discarded")
+    left = {}
+    if count < len(selected):
+        left = skipped.left_dead(ctx.client, "discard", selected, len(selected) - count)
+    skipped.report_skipped(left)
+    text = f"{pluralize(count, 'dead job')} discarded"
+    return Result({"discarded": count}, text, failed=bool(left))
 
 
-def _count(client: Client, queue: str | None, state: State, n: int | None) -> int:
-    """Return the number of matching jobs, capped at `n`."""
-    results = client.count_jobs(queue=queue, state=state)
+def _count_ready(client: Client, queue: str, n: int | None) -> int:
+    """Return the number of ready jobs, capped at `n`."""
+    results = client.count_jobs(queue=queue, state="ready")
     count = sum(item.count for item in results)
     return count if n is None else min(count, n)
 
 
 def _in_batches(
-    ctx: Invocation, label: str, total: int, step: Callable[..., list[Item]]
+    ctx: Invocation,
+    label: str,
+    total: int,
+    step: Callable[..., list[Item]],
+    *,
+    counts_skipped: bool = False,
 ) -> list[Item]:
-    """Call `step(n=…, conn=…)` until `total` jobs are processed, all in one transaction."""
+    """Call `step(n=…, conn=…)` until `total` jobs are processed, all in one transaction.
+
+    With `counts_skipped`, the `n` of each call includes the jobs that earlier calls skipped.
+    """
     results: list[Item] = []
+    passed = 0
     # A router commits each call, so only a single call is atomic.
     limit = total if total > BATCH and ctx.client.is_router() else BATCH
     with (
         progress(label, total, quiet=ctx.as_json) as show,
         database_of(ctx.client).transaction() as conn,
     ):
-        while len(results) < total:
-            size = min(total - len(results), limit)
+        while len(results) + passed < total:
+            size = min(total - len(results), limit + passed)
             batch = step(n=size, conn=conn)
             results += batch
             show(len(results))
-            if len(batch) < size:
+            passed = max(size - len(batch), 0)
+            if passed and not counts_skipped:
                 break
     return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
 

@@ -16,6 +16,7 @@ from .._command import Invocation, Result, command
 from .._input.filters import Filter, FilterWithoutState
 from .._input.options import integer_option
 from .._operations import compatibility
+from .._operations.error_groups import ALL, note_pattern_option, with_stored_pattern
 from .._output.messages import note_dead_letters, print_note
 from .._output.tables import Table
 from .._output.values import (
@@ -57,7 +58,7 @@ def jobs(
     if bound is not None and not count:
         raise typer.BadParameter("requires --count", param_hint="--bound")
     if count:
-        total = ctx.client.count_matching(job_filter, bound=bound)
+        total = ctx.client.count_matching(with_stored_pattern(ctx.client, job_filter), bound=bound)
         return Result({"count": total}, str(total))
     layout = Table(
         ("id", "queue", "state", "priority", "attempt", "run at", "worker", "error", "payload"),
@@ -85,9 +86,9 @@ def dead(
     job_filter = _with_queue(job_filter, queue_argument)
     queue = job_filter.get("queue")
     if by_error:
-        if after or job_filter.keys() - {"queue"}:
-            raise typer.BadParameter("can select jobs only by queue", param_hint="--by-error")
-        _print_by_error(ctx, queue, None if everything else n)
+        if after:
+            raise typer.BadParameter("cannot be combined with --by-error", param_hint="--after")
+        _print_by_error(ctx, job_filter, None if everything else n)
         return
     layout = Table(
         ("id", "queue", "died at", "attempt", "reason", "error", "payload"),
@@ -134,7 +135,9 @@ def _print_jobs(
     ctx: Invocation, job_filter: JobFilter, layout: Table, after: int, n: int | None
 ) -> None:
     """Print `n` jobs and say on stderr whether more exist, or print all jobs page by page."""
-    fetch = partial(compatibility.find_jobs, ctx.client, job_filter)
+    fetch = partial(
+        compatibility.find_jobs, ctx.client, with_stored_pattern(ctx.client, job_filter)
+    )
     size = PAGE if n is None else n
     first = fetch(after, size)
 
@@ -148,6 +151,8 @@ def _print_jobs(
         print_json_array(chain.from_iterable(pages()))
     else:
         _print_pages(layout, pages())
+    if not first:
+        note_pattern_option(job_filter)
     if first and len(first) == n and fetch(first[-1].job_id, 1):
         _print_limit_note(n, f" For the next page, use --after {first[-1].job_id}")
 
@@ -170,8 +175,13 @@ def _print_pages(layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
         replace(layout, names=names).print_pages(rows)
 
 
-def _print_by_error(ctx: Invocation, queue: str | None, n: int | None) -> None:
-    found = ctx.client.count_dead_by_error(queue, 2**31 - 1 if n is None else BOUND)
+def _print_by_error(ctx: Invocation, job_filter: JobFilter, n: int | None) -> None:
+    client = ctx.client
+    if job_filter.keys() - {"queue"}:
+        # With a bound, a group whose jobs are all older would be missing without notice.
+        found = client.count_matching_by_error(with_stored_pattern(client, job_filter), ALL)
+    else:
+        found = client.count_dead_by_error(job_filter.get("queue"), ALL if n is None else BOUND)
     table = Table(
         ("count", "queue", "letters in", "last died at", "example", "reason", "error"),
         (

@@ -7,8 +7,8 @@ import typer
 
 from ...filters import JobFilter
 from ...words import State
-from .options import OptionGroup, choice_option, duration_option
-from .parsers import Raw, json_object, json_value
+from .options import OptionGroup, choice_option, duration_option, integer_option
+from .parsers import Raw, integer, json_object, json_value
 
 
 def _not_null(text: str) -> Raw:
@@ -16,6 +16,10 @@ def _not_null(text: str) -> Raw:
     if value.text.strip() == "null":
         raise typer.BadParameter("must not be null")
     return value
+
+
+def _id_list(text: str) -> list[int]:
+    return [integer()(part.strip()) for part in text.split(",")]
 
 
 def _containing(parser: Callable[[str], Raw], what: str) -> Any:
@@ -28,6 +32,10 @@ FILTER_OPTIONS: dict[str, object] = {
         str | None, typer.Option("--queue", "-q", help="Select the jobs of this queue.")
     ],
     "state": Annotated[Any, choice_option(State, "STATE", "Select jobs in this state.", "--state")],
+    "ids": Annotated[
+        Any, typer.Option(parser=_id_list, metavar="ID,...", help="Select up to 1,000 jobs by id.")
+    ],
+    "parent_id": Annotated[int | None, integer_option("Select the children of this job.")],
     "external_id": Annotated[str | None, typer.Option(help="Select jobs by their external id.")],
     "task": Annotated[str | None, typer.Option(help="Select the jobs with this task name.")],
     "payload_has": Annotated[Any, _containing(_not_null, "payloads")],
@@ -35,6 +43,11 @@ FILTER_OPTIONS: dict[str, object] = {
     "error_has": Annotated[
         str | None, typer.Option(help="Select jobs whose last error contains this text.")
     ],
+    "error_pattern": Annotated[
+        str | None,
+        typer.Option(help="Select the group that dead --by-error shows with this error."),
+    ],
+    "reason": Annotated[str | None, typer.Option(help="Select jobs that died for this reason.")],
     "group_key": Annotated[str | None, typer.Option(help="Select the jobs of this group.")],
     "worker": Annotated[str | None, typer.Option(help="Select jobs last claimed by this worker.")],
     "older_than": Annotated[Any, duration_option("Select jobs enqueued at least this long ago.")],

@@ -5,27 +5,29 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
+from ..._action_outcomes import ACTION_OUTCOMES
 from ...client import Client
 from ...client._internal import database_of
 from ...filters import JobFilter
+from ...models import JobChange
 from ...words import JobAction
 from .._command import Invocation, Result
 from .._input.options import confirm
 from .._output.messages import progress, warn
 from .._output.tables import Table
 from .._output.values import escape, pluralize, single_line
+from .error_groups import note_pattern_option, with_stored_pattern
+from .skipped import report_skipped
 
 Key = TypeVar("Key", int, str)
 
 BATCH = 1000
-SUCCESS: dict[JobAction, str] = {
-    "cancel": "cancelled",
-    "promote": "promoted",
-    "suspend": "suspended",
-    "resume": "resumed",
-    "redrive": "redriven",
-    "discard": "discarded",
+_STALE = "no longer matches"
+NO_CHANGE_NEEDED = {
+    "promote": ("ready", "running"),
+    "resume": ("ready", "running", "scheduled", "waiting"),
 }
+"""The states that count as success although the action did not change the job."""
 
 
 def call_for_each(
@@ -83,14 +85,18 @@ def change_matching(
     confirmed: bool = True,
 ) -> Result:
     """Change the jobs that match a filter, one transaction per batch, and count the outcomes."""
-    client, success = ctx.client, SUCCESS[action]
+    client, success = ctx.client, ACTION_OUTCOMES[action]
+    job_filter = with_stored_pattern(client, job_filter)
+    skipped: dict[int, str] = {}
 
     def run(total: int | None, *, dry_run: bool) -> Counter[str]:
         counts = Counter({success: 0})
+        skipped.clear()
         try:
             with progress("found" if dry_run else success, total, quiet=ctx.as_json) as show:
-                for outcomes in _batches(client, action, job_filter, n, dry_run, cascade):
-                    counts.update(outcomes)
+                for batch in _batches(client, action, job_filter, n, dry_run, cascade):
+                    counts.update(job.outcome for job in batch)
+                    skipped.update((job.job_id, job.outcome) for job in batch if not job.changed)
                     show(counts.total())
         except BaseException:
             if counts[success] and not dry_run:
@@ -104,12 +110,19 @@ def change_matching(
         expected = run(None, dry_run=True)
         total = expected.total()
         confirm(f"Permanently {action} {pluralize(expected[success], 'job')}?", yes=confirmed)
-    counts = run(total, dry_run=dry_run)
+    try:
+        counts = run(total, dry_run=dry_run)
+    finally:
+        reasons = {job_id: why.replace("skipped", _STALE) for job_id, why in skipped.items()}
+        report_skipped(reasons, dry_run=dry_run)
+    if not counts.total():
+        note_pattern_option(job_filter)
     lines = []
     for outcome, count in counts.items():
         result = outcome if outcome == success else f"left unchanged: {outcome}"
         lines.append(f"{pluralize(count, 'job')} {'would be ' if dry_run else ''}{result}")
-    return Result(counts, lines, failed=bool(counts.keys() - {success, "skipped"}))
+    failures = counts.keys() - {success, "skipped", *NO_CHANGE_NEEDED.get(action, ())}
+    return Result(counts, lines, failed=bool(failures))
 
 
 def _batches(
@@ -119,7 +132,7 @@ def _batches(
     n: int | None,
     dry_run: bool,
     cascade: bool,
-) -> Iterator[list[str]]:
+) -> Iterator[list[JobChange]]:
     """Yield the outcomes of each batch, until there is no batch left or `n` jobs have one."""
     cursor = None
     seen: set[int] = set()  # several batches can report the same member of a tree
@@ -127,7 +140,7 @@ def _batches(
         batch = client.change_jobs(
             action, job_filter, cursor=cursor, n=size, dry_run=dry_run, cascade=cascade
         )
-        yield [job.outcome for job in batch if job.job_id not in seen]
+        yield [job for job in batch if job.job_id not in seen]
         seen.update(job.job_id for job in batch)
         if not batch or (cursor := batch[0].next_cursor) is None:
             return

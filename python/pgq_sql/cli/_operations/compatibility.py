@@ -4,8 +4,9 @@ A function returns an empty result if the schema lacks the feature, or if the ro
 privileges of release 0001.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from datetime import datetime, timedelta
+from itertools import groupby
 from typing import Any, TypeVar
 
 from psycopg.errors import UndefinedFunction, UndefinedTable
@@ -20,6 +21,9 @@ T = TypeVar("T")
 
 UNFINISHED = "unfinished"
 """The row by which a sweep reports that work may be left."""
+
+_CURSOR_LIMIT = 10**18
+"""The ids in a cursor of `change_jobs` have at most 18 digits."""
 
 
 def _if_available(read: Callable[[], T], otherwise: T) -> T:
@@ -71,6 +75,25 @@ def sweep_is_unfinished(client: Client, counts: dict[str, int], n: int) -> bool:
         return True
     reached_limit = max(counts.values()) >= max(n, 1) or bool(counts.get("history"))
     return reached_limit and client.schema_version() < "0003"
+
+
+def redrive_outcomes(client: Client, ids: Collection[int]) -> dict[int, str] | None:
+    """Return the outcome of a dry run for each job that is dead, or None on release 0001."""
+
+    def read() -> dict[int, str] | None:
+        outcomes: dict[int, str] = {}
+        # A cursor selects a range of ids on release 0002 too, which lacks the filter key `ids`.
+        possible = sorted(job_id for job_id in ids if 0 < job_id < _CURSOR_LIMIT)
+        for _, group in groupby(possible, lambda job_id: job_id // 1000):
+            part = list(group)
+            after, last = part[0] - 1, part[-1]
+            batch = client.change_jobs(
+                "redrive", {"state": "dead"}, cursor=f"{after}:{last}", n=last - after, dry_run=True
+            )
+            outcomes |= {job.job_id: job.outcome for job in batch}
+        return {job_id: outcomes[job_id] for job_id in ids if job_id in outcomes}
+
+    return _if_available(read, None)
 
 
 def shard_number(client: Client) -> int | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..._db._caller_transaction import Joinable
 from ...filters import JobFilter
-from ...models import JobChange, JobState
+from ...models import ErrorCount, JobChange, JobState
 from ...words import JobAction
 from .base import BaseClient
 from .inspect import _job_state
@@ -30,6 +30,13 @@ class Filtering(BaseClient):
         count: int = self._value(conn, "count_matching", filter=filter, bound=bound)
         return count
 
+    def count_matching_by_error(
+        self, filter: JobFilter, bound: int = 1000, *, conn: Joinable | None = None
+    ) -> list[ErrorCount]:
+        """Like `count_dead_by_error`, for the jobs that match. Requires schema release 0003."""
+        rows = self._rows(conn, "count_matching_by_error", filter=filter, bound=bound)
+        return [ErrorCount(*row) for row in rows]
+
     def change_jobs(
         self,
         action: JobAction,
@@ -44,7 +51,8 @@ class Filtering(BaseClient):
         """Apply an action to the next `n` matching jobs, and return the outcome for each.
 
         To continue, pass a result's `next_cursor` as `cursor`, until it is None or the list is
-        empty. With `cascade`, cancel includes descendants that do not match.
+        empty. With `cascade`, cancel includes descendants that do not match. The result includes
+        the jobs that were skipped: `changed` is false, and `outcome` is the reason.
         """
         rows = self._rows(
             conn,

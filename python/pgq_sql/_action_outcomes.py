@@ -1,0 +1,12 @@
+"""The outcome with which each bulk action reports that it changed a job."""
+
+from .words import JobAction
+
+ACTION_OUTCOMES: dict[JobAction, str] = {
+    "cancel": "cancelled",
+    "promote": "promoted",
+    "suspend": "suspended",
+    "resume": "resumed",
+    "redrive": "redriven",
+    "discard": "discarded",
+}

@@ -1,0 +1,80 @@
+"""Finds and reports the jobs that a bulk command selected but did not change."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+
+from ...client import Client
+from ...client._internal import database_of
+from ...words import JobAction, State
+from .._output.messages import print_note
+from .._output.values import pluralize
+from . import compatibility
+
+LOCKED = "locked by another transaction"
+PARENT_ENDED = "parent ended"
+QUEUE_DROPPED = "queue dropped"
+
+_NOT_READY: tuple[State, ...] = ("running", "scheduled", "waiting", "suspended")
+_LETTER = {"schema": "pgq_sql.dead-letter.v1"}
+
+
+def report_skipped(reasons: Mapping[int, str], *, dry_run: bool = False) -> None:
+    """Print the ids of the skipped jobs to stderr, on one line for each reason."""
+    by_reason = defaultdict(list)
+    for job_id, reason in sorted(reasons.items()):
+        by_reason[reason].append(str(job_id))
+    verb = "would skip" if dry_run else "skipped"
+    for reason, ids in by_reason.items():
+        print_note(f"pgq: {verb} {pluralize(len(ids), 'job')} ({reason}): {' '.join(ids)}")
+
+
+def oldest_dead(client: Client, queue: str, n: int | None) -> list[int]:
+    """Return the ids of a queue's oldest `n` dead jobs, or of all."""
+    query = (
+        "select job_id from {schema}.dead_jobs where queue = %(queue)s"
+        " order by dead_at limit %(n)s::bigint"
+    )
+    return [row[0] for row in database_of(client).query(query, queue=queue, n=n)]
+
+
+def left_dead(
+    client: Client, action: JobAction, ids: Collection[int], missing: int
+) -> dict[int, str]:
+    """Return why each of these jobs is still dead after an action on their whole queue.
+
+    `missing` is the number of jobs that the action changed fewer than expected. If there are none,
+    it took other jobs that died at the same time, and did not skip these for their locks.
+    """
+    obstacles = {QUEUE_DROPPED, PARENT_ENDED} if action == "redrive" else {QUEUE_DROPPED}
+    outcomes = predict_redrive(client, ids)
+    reasons = {job_id: why for job_id, why in outcomes.items() if why in obstacles}
+    return dict.fromkeys(outcomes, LOCKED) | reasons if missing > len(reasons) else reasons
+
+
+def predict_redrive(client: Client, ids: Collection[int]) -> dict[int, str]:
+    """Return the outcome that a redrive would have for those of the jobs that are dead."""
+    outcomes = compatibility.redrive_outcomes(client, ids)
+    if outcomes is not None:
+        return outcomes
+    jobs = (job for job in map(client.get_job, ids) if job and job.state == "dead")
+    return {
+        job.job_id: PARENT_ENDED if _ended(client, job.parent_id) else "redriven" for job in jobs
+    }
+
+
+def _ended(client: Client, job_id: int | None) -> bool:
+    if job_id is None:
+        return False
+    job = client.get_job(job_id)
+    return job is None or job.state in ("done", "cancelled")
+
+
+def letters_not_ready(client: Client, queue: str, replayed: Iterable[int]) -> dict[int, str]:
+    """Return the state of each dead letter that a replay of its queue passes over."""
+    states: dict[int, str] = {}
+    for state in _NOT_READY:
+        after = 0
+        while page := client.list_jobs(queue=queue, state=state, payload_has=_LETTER, after=after):
+            states |= {job.job_id: state for job in page}
+            after = page[-1].job_id
+    return {job_id: states[job_id] for job_id in states.keys() - replayed}

@@ -1,0 +1,122 @@
+"""Bulk commands select the error group that was shown, and name the jobs that they skip."""
+
+import json
+
+import psycopg
+import pytest
+
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from pgq_sql.cli._commands import dead
+from support.cli import UNREACHABLE, pgq, pgq_json
+
+
+@pytest.fixture
+def client(database):
+    with Client(database) as client:
+        client.create_queue("q", max_attempts=1)
+        yield client
+
+
+def kill(client, error="timeout", queue="q", **options):
+    client.enqueue(queue, {}, **options)
+    (job,) = client.claim(queue, "w")
+    client.retry(job.job_id, job.token, error=error)
+    return job.job_id
+
+
+def orphans(client, n):
+    """Return dead jobs whose parent has ended."""
+    client.create_queue("parents")
+    parent = client.enqueue("parents", {}).job_id
+    ids = [kill(client, parent_id=parent) for _ in range(n)]
+    (job,) = client.claim("parents", "w")
+    client.ack(job.job_id, job.token)
+    return ids
+
+
+def test_a_printed_error_selects_its_group(database, client):
+    errors = ["no user 1", "no user 22", "no user 3 here", "a\tb 1", "c\\n 1 \r\n", "\x1b[m", None]
+    for error in errors:
+        kill(client, error)
+    heading, *lines = pgq(database, "dead", "--by-error").out.splitlines()
+    assert len(lines) == 6
+    for line in lines:
+        selection = ("--error-pattern", line[heading.index("error") :])
+        count = int(line.split()[0])
+        assert pgq_json(database, "redrive", *selection, "--dry-run") == {"redriven": count}
+        assert len(pgq_json(database, "dead", *selection)) == count
+    assert pgq_json(database, "discard", "--error-pattern", "no user # h…", "--yes") == {
+        "discarded": 1
+    }
+    kill(client, "no user 4 there")
+    assert "2 error groups" in pgq(database, "redrive", "--error-pattern", "no…", fails=True).err
+    assert "--error-pattern 'no user #'" in pgq(database, "redrive", "--error-has", "no user #").err
+
+
+def test_by_error_takes_a_filter(database, client):
+    client.create_queue("dlq")
+    client.create_queue("other", max_attempts=1, dead_letter_queue="dlq")
+    first = kill(client, "a 1", headers={"task": "t"})
+    second = kill(client, "a 2")
+    kill(client, "b", "other", headers={"task": "t"})
+
+    def groups(*flags):
+        found = pgq_json(database, "dead", "--by-error", *flags)
+        return {(one["origin"], one["pattern"]): one["count"] for one in found}
+
+    assert groups("--task", "t") == {("q", "a #"): 1, ("other", "b"): 1}
+    assert groups("other", "--task", "t") == {("other", "b"): 1}
+    assert groups("--ids", f"{first},{second}") == {("q", "a #"): 2}
+    assert groups("--parent-id", str(first)) == groups("--reason", "expired") == {}
+
+
+def test_redrive_names_skipped_jobs_in_every_form(database, client, monkeypatch):
+    monkeypatch.setattr(dead, "BATCH", 2)
+    ids = orphans(client, 3)
+    named = f"3 jobs (parent ended): {' '.join(map(str, ids))}\n"
+    for selection in ("-q q", "-q q -n 6", "-q q --json", "--error-has time"):
+        others = [kill(client) for _ in range(3)]
+        for flags, verb in (["--dry-run"], "would skip"), ([], "skipped"):
+            result = pgq(database, "redrive", *selection.split(), *flags, fails=True)
+            assert (result.code, result.err) == (1, f"pgq: {verb} {named}")
+        assert [job.job_id for job in client.list_jobs(state="ready")] == others
+        client.change_jobs("cancel", {"ids": others})
+    for flags in ["--dry-run"], []:
+        result = pgq(database, "redrive", str(ids[0]), *flags, fails=True)
+        assert result.code == 1
+        assert f"1 job (parent ended): {ids[0]}\n" in result.err
+
+
+@pytest.mark.parametrize("release", ["0001", "0002"])
+def test_skipped_jobs_on_earlier_releases(empty_database, release):
+    _install.migrate(empty_database, to=release)
+    with Client(empty_database) as client:
+        client.create_queue("q", max_attempts=1)
+        (orphan,) = orphans(client, 1)
+    assert f"(parent ended): {orphan}" in pgq(empty_database, "redrive", "-q", "q", fails=True).err
+
+
+def test_locked_jobs_and_claimed_letters_are_named(database, client):
+    locked = kill(client)
+    with psycopg.connect(database) as other:
+        other.execute("select from pgq_sql.dead_job for update")
+        for command in ("redrive -q q", "discard -q q --yes"):
+            kill(client)
+            result = pgq(database, *command.split(), fails=True)
+            assert result.err == f"pgq: skipped 1 job (locked by another transaction): {locked}\n"
+            client.change_jobs("cancel", {"queue": "q"})
+    client.create_queue("dlq")
+    client.alter_queue("q", dead_letter_queue="dlq")
+    kill(client)
+    kill(client)
+    (letter,) = client.claim("dlq", "w")
+    result = pgq(database, "redrive", "--letters", "dlq", "--json", fails=True)
+    assert len(json.loads(result.out)) == 1
+    assert result.err == f"pgq: skipped 1 job (running): {letter.job_id}\n"
+
+
+def test_retry_suggests_redrive():
+    result = pgq(UNREACHABLE, "retry", "7", fails=True)
+    assert result.code == 2
+    assert "pgq redrive" in result.err
