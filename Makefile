@@ -112,6 +112,7 @@ check: $(VENV)/.installed-node ## run the linters and type checkers, and verify 
 	@$(BIN)/python tools/check.py $(ARGS)
 
 sql: $(VENV)/.installed-dev ## build the installation files and the Python description of sql/
+	$(BIN)/python tools/build_sql_indexes.py
 	$(BIN)/python tools/build_sql.py
 	$(BIN)/python tools/build_sql_interface.py
 

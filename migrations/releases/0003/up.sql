@@ -47,6 +47,7 @@ create table if not exists attempt_start (
   token bigint not null,
   started_at timestamptz,
   sweep_at timestamptz not null,
+  unknown_task boolean,
   primary key (job_id, token)
 );
 

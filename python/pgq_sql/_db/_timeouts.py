@@ -10,6 +10,9 @@ _LIFT: LiteralString = """
 LIFT_DURATION_LIMITS: LiteralString = _LIFT + "('statement_timeout', 'transaction_timeout')"
 """For a transaction that sends its statements without pauses."""
 
+LIFT_SESSION_DURATION_LIMITS: LiteralString = LIFT_DURATION_LIMITS.replace("true", "false")
+"""For statements that cannot run in a transaction block. It lasts until the session is reset."""
+
 LIFT_TIMEOUTS: LiteralString = (
     _LIFT + "('statement_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout')"
 )

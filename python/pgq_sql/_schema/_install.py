@@ -249,16 +249,16 @@ def migrate(
                 return Change(state.release, state.release)
         conn.rollback()  # Releases the read locks, which another migration may be waiting for.
         conn.execute(LIFT_DURATION_LIMITS)
-        return replace(apply(_runner(conn), schema, choose, storage), repaired=damaged)
+        return replace(apply(runner(conn), schema, choose, storage), repaired=damaged)
 
 
 def status(conn: psycopg.Connection[Any], schema: str) -> Status:
     """Return the state of an installation. Raises VersionMismatch as `is_newer` does."""
-    run = _runner(conn)
+    run = runner(conn)
     recorded = installed(conn, schema)
     if recorded == BASE:
         _reject_router(run, schema)
-        if not _can_call(run, schema, "_finish_release"):
+        if not can_call(run, schema, "_finish_release"):
             return Status(BASE)
         # A concurrent installation may have committed since the first read.
         empty = installed(conn, schema) == BASE
@@ -278,18 +278,20 @@ def status(conn: psycopg.Connection[Any], schema: str) -> Status:
 
 
 def _reject_router(run: Run, schema: str) -> None:
-    if _can_call(run, schema, "queue_shard"):
+    if can_call(run, schema, "queue_shard"):
         raise InstallError(
             f'schema "{schema}" is a router',
             hint="Connect to a shard. After migrating all shards, run `pgq router upgrade`.",
         )
 
 
-def _runner(conn: psycopg.Connection[Any]) -> Run:
+def runner(conn: psycopg.Connection[Any]) -> Run:
+    """Return a function that runs statements on `conn`."""
     return lambda statement: conn.execute(statement.encode())
 
 
-def _can_call(run: Run, schema: str, function: str) -> bool:
+def can_call(run: Run, schema: str, function: str) -> bool:
+    """Return whether the function exists and the current role may call it."""
     found = run(
         "select 1 from pg_proc p join pg_namespace n on n.oid = p.pronamespace"
         f" where n.nspname = {_literal(schema)} and p.proname = '{function}'"
@@ -300,7 +302,7 @@ def _can_call(run: Run, schema: str, function: str) -> bool:
 
 def _call(run: Run, schema: str, function: str) -> str | None:
     """Return the first value of a function; None if there is none or it cannot be called."""
-    if not _can_call(run, schema, function):
+    if not can_call(run, schema, function):
         return None
     row = run(f"select {sql.Identifier(schema, function).as_string(None)}()::text").fetchone()
     return None if row is None else str(row[0])

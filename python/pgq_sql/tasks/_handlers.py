@@ -19,6 +19,7 @@ from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, S
 from ..worker._internal import (
     HeldJob,
     Rebuildable,
+    UnknownTask,
     _Options,
     decoded,
     is_coroutine_function,
@@ -111,7 +112,7 @@ def _postpone_unknown(job: HeldJob, name: str) -> Snooze | Retry:
     seconds = min(max(age.total_seconds() // 4, 1), 300)
     hint = "restart the worker if the task is new, and check that it imports the task's module"
     log_job(logging.WARNING, job, "unknown task, snoozed for %d s; %s", seconds, hint)
-    return Snooze(timedelta(seconds=seconds))
+    return UnknownTask(timedelta(seconds=seconds))
 
 
 @contextmanager

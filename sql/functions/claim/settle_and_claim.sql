@@ -163,6 +163,7 @@ comment on function settle_and_claim is
   'Settles jobs and then claims up to n, in one call. actions (ack by default, retry, release or '
   'dead_letter), results, errors, error_details, delays and resent have one element per job. '
   'So does keep_dones, which applies to acks as in ack_and_keep. '
+  'A release with the error ''unknown task'' is reported by doctor until the next claim. '
   'error_details appear in job_errors, up to 8 kB each. Each settled job '
   'returns a row with outcome, job_id and its ordinal in job_ids. The outcome is that of the '
   'action, or ''acked without result'' if the result was too large to store. Set resent when '

@@ -74,7 +74,8 @@ begin
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
     case when s.paused then 'Call resume_queue to continue processing.'
-      else 'Check that workers are running, add workers, or claim larger batches.' end
+      else _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.') end
   from queue q
   cross join lateral queue_stats(q.name, 1000) s
   where q.current and s.oldest_ready > interval '5 minutes';

@@ -1,7 +1,9 @@
--- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
+-- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
+-- vacuum.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  Every role sees the transaction ids of a session, but not when its transaction began.
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -15,6 +17,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  old_age constant integer := _old_xid_age(clock);
 begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
@@ -29,6 +32,33 @@ begin
     and a.pid <> pg_backend_pid();
 
   return query
+  select case when max(h.age) >= old_age then 'warning' else 'info' end,
+    'cannot see transactions', format('role "%s"', current_user),
+    format('%s open transactions have a hidden start; the oldest, pid %s, is %s transactions old',
+      count(*), (array_agg(h.pid order by h.age desc, h.pid))[1], max(h.age)),
+    format('Long transactions go unreported. Keep track_activities on, and as an administrator '
+      'run: grant pg_read_all_stats to %I;', current_user)
+  from (
+    select a.pid, greatest(age(a.backend_xmin), age(a.backend_xid)) as age
+    from pg_stat_activity a
+    where (a.query = '<insufficient privilege>' or a.state = 'disabled')
+      and a.datname = current_database()
+      -- Autovacuum has no role, and does not delay other vacuums.
+      and a.usesysid is not null
+      and a.pid <> pg_backend_pid()
+  ) h
+  where h.age is not null
+  having count(*) > 0;
+
+  return query
+  select 'warning', 'standby holds back vacuum', format('pid %s', r.pid),
+    format('standby "%s" needs a snapshot that is %s transactions old', r.application_name,
+      age(r.backend_xmin)),
+    'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+  from pg_stat_replication r
+  where age(r.backend_xmin) >= old_age;
+
+  return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
     'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
   from pg_prepared_xacts p
@@ -36,9 +66,13 @@ begin
 
   return query
   select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
-    case when s.active then 'active' else 'not active' end,
-    'Drop the slot if it is no longer needed.'
+    case when s.active then format('active, and %s transactions behind', age(s.xmin))
+      else 'not active' end,
+    case when s.active
+      then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+      else 'Drop the slot if it is no longer needed.' end
   from pg_replication_slots s
-  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
+  where case when s.active then age(s.xmin) >= old_age
+    else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
 end
 $$;

@@ -65,7 +65,7 @@ begin
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
     format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    'Add workers, or raise max_backlog with alter_queue.'
+    _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.')
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b

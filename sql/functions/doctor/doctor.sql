@@ -2,8 +2,8 @@
 --
 -- Locks:  as _worker_findings.
 -- Raises: nothing.
--- Notes:  Reads at most 1,000 jobs per lane, or max_backlog if that is set. Transactions of other
---         roles are visible only if the schema's owner has pg_read_all_stats.
+-- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
+--         finding needs a row in docs/howto/monitor.md and a test; see test_findings_listed.py.
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -19,6 +19,7 @@ as $$
 begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
+  return query select * from _job_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -43,6 +44,7 @@ begin
 
   return query select * from _installation_findings();
   return query select * from _storage_findings();
+  return query select * from _index_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
@@ -54,8 +56,7 @@ $$;
 
 comment on function doctor is
   'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
-  'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
-  'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
-  'installation records, unlogged tables, a missing index, few remaining job ids, and disabled '
-  'autovacuum. Later versions may add findings.';
+  'remedy. Checks what holds back vacuum, backlogs, blocked groups, failing outboxes, unknown '
+  'tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the '
+  'installation. Also reports transactions that the owner of the schema cannot see. '
+  'Later versions may add findings.';

@@ -1,5 +1,4 @@
--- _storage_findings: returns the findings of doctor about unlogged tables, an index that the
--- upgrade omitted, and the range of job ids.
+-- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -21,14 +20,6 @@ as $$
   cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
   where (c.relpersistence = 'u') <> s.unlogged
   having count(*) > 0
-  union all
-  select 'warning', 'index missing', format('schema "%s"', current_schema()),
-    'without the index passed_over_queue, maintenance reads the pending unparks of all queues',
-    format('As the owner of the schema, run: drop index concurrently if exists '
-      '%1$I.passed_over_queue; create index concurrently passed_over_queue on %1$I.passed_over '
-      '(queue_id, job_id);', current_schema())
-  where not exists (
-    select from pg_index i where i.indexrelid = to_regclass('passed_over_queue') and i.indisvalid)
   union all
   select 'warning', 'few job ids left', format('shard %s', shard_number()),
     format('%s ids are left', s.seqmax - i.last_value),

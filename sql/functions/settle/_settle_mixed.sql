@@ -76,6 +76,11 @@ begin
   end loop;
 
   outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+  if 'unknown task' = any (errors) then
+    perform _record_unknown_task(u.id, u.token)
+    from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
+    where u.error = 'unknown task' and u.outcome = 'released';
+  end if;
   if error_details is not null then
     perform _add_error_details(u.id, u.details)
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)

@@ -4,10 +4,11 @@ import json
 
 import pytest
 
+from support.cli import pgq
 from support.upgrade import column, installed, migrate, value
 
 SETUP = "select create_queue('q', visibility_timeout => '1 hour'), enqueue('q'), enqueue('q')"
-FINDINGS = "select hint from doctor() where finding = 'index missing'"
+FINDINGS = "select subject from doctor() where finding = 'index missing'"
 
 
 @pytest.fixture(scope="module")
@@ -21,15 +22,14 @@ def session(connect):
     return lambda: connect(options="-c search_path=pgq_sql -c statement_timeout=20s")
 
 
-def test_the_upgrade_omits_an_index_instead_of_waiting_for_a_consumer(session):
+def test_the_upgrade_omits_an_index_instead_of_waiting_for_a_consumer(session, database):
     consumer, conn = session(), session()
     consumer.execute("begin; select claim('q', 'w'), _retry_unparks(1, 1)")
     migrate(conn)
     consumer.commit()
     assert value(conn, "select count(*) from claim('q', 'w')") == 1
-    (hint,) = column(conn, FINDINGS)
-    for statement in hint.partition("run: ")[2].split(";"):
-        conn.execute(statement)
+    assert column(conn, FINDINGS) == ['index "passed_over_queue"']
+    pgq(database, "migrate")
     assert column(conn, FINDINGS) == []
 
 

@@ -6,6 +6,7 @@ import psycopg
 import pytest
 
 from pgq_sql import router
+from support.cli import pgq
 from support.cluster import routed_cluster
 from support.servers import wait_for_lock
 
@@ -91,7 +92,8 @@ def test_a_down_shard_affects_only_its_queues(cluster, routed):
         assert column(routed, "outcome from enqueue('b')") == ["inserted"]
         assert column(routed, "count(*) from next_runs('@daily')") == [10]
         assert column(routed, "reachable from list_shards()") == [False, True, True]
-        assert column(routed, "subject from doctor() where severity = 'error'") == ["shard 0"]
+        errors = routed.execute("select finding, subject from doctor() where severity = 'error'")
+        assert errors.fetchall() == [("unreachable shard", "shard 0")]
     assert column(routed, "outcome from enqueue('a')") == ["inserted"]
 
 
@@ -163,3 +165,17 @@ def test_doctor_reports_what_was_created_behind_the_router(cluster, routed):
     assert "stray" not in column(routed, "queue from queues")
     assert router.place(cluster.dsn, "stray", 1)
     assert "stray" in column(routed, "queue from queues")
+
+
+def test_doctor_names_skipped_checks_and_a_shard_at_another_release(cluster, routed):
+    report = pgq(cluster.dsn, "doctor").out
+    assert "check skipped" in " ".join(report.split())
+    assert "no problems" not in report
+    with session(cluster.shards[1]) as shard:
+        (original,) = column(shard, "pg_get_functiondef('schema_version'::regproc)")
+        shard.execute("create or replace function schema_version() returns text return '0002'")
+        try:
+            found = set(routed.execute("select finding, subject from doctor()"))
+        finally:
+            shard.execute(original)
+    assert ("shard release", "shard 1") in found

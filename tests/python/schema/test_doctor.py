@@ -38,6 +38,19 @@ def test_long_transaction(later, connect):
     assert f"pid {pid_of(other)}" not in [row[1] for row in found(later, "long transaction")]
 
 
+def test_a_transaction_that_the_owner_cannot_see(later, admin):
+    query = """select severity, detail, hint from pgq_sql.doctor()
+        where finding = 'cannot see transactions'"""
+    assert later.execute(query).fetchall() == [], "an idle session hides nothing"
+    with admin.transaction():
+        admin.execute("select pg_current_xact_id()")
+        ((_, detail, hint),) = later.execute(query)
+        assert f"pid {pid_of(admin)}," in detail
+        assert "grant pg_read_all_stats" in hint
+        later.execute("insert into pgq_sql.queue_minute (minute, queue_id) values (now(), 0)")
+        assert [row[0] for row in later.execute(query)] == ["warning"]
+
+
 def test_open_producer(later, connect):
     other = connect(autocommit=False)
     other.execute("select pgq_sql.enqueue('q', priority => 3)")

@@ -31,6 +31,7 @@ EXTRA_BOUNDS = {
     "doctor": {
         "lane_id": (),
         "job_claim": ("(lane_id = ", "(run_at "),
+        "dead_job_blocks": ("(queue_id = ",),
         "dead_job_dead_at": ("(queue_id = ",),
     },
     "drop_queue": {

@@ -22,6 +22,13 @@ MAX_CLOCK_SKEW = 2.0
 """The largest clock difference that is not reported, in seconds."""
 CLOCK_SAMPLES = 3
 PROBE_TIMEOUT = TIMINGS.probe_timeout
+SKIPPED_ON_ROUTER = Finding(
+    "info",
+    "check skipped",
+    "shards",
+    "the notifications and clocks of the shards cannot be tested through a router",
+    "Run pgq doctor on each shard, with the connection string that its workers use.",
+)
 
 
 @command("observer")
@@ -29,7 +36,9 @@ def doctor(ctx: Invocation) -> Result:
     """Run health checks and suggest fixes. Exit with 1 if a finding is an error."""
     try:
         findings = [*ctx.client.doctor(), *_check_clocks(ctx.client)]
-        if not ctx.client.is_router():  # workers listen on their shards
+        if ctx.client.is_router():
+            findings.append(SKIPPED_ON_ROUTER)
+        else:
             findings += _check_notifications(ctx.client)
     except VersionMismatch as error:
         findings = [Finding("error", "does not fit", "schema", str(error), error.hint or "")]

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from ..._schema import _install
+from ..._schema import _indexes, _install
 from ..._schema._releases import BASE, path
 from ..._schema._storage import Storage
 from ...client import Client
@@ -16,7 +16,7 @@ from .._connection import OWNER, connection_hint
 from .._host import current_host
 from .._input.options import Capabilities, Role
 from .._operations.changes import capabilities_changed
-from .._output.messages import FAILED, USAGE, fail
+from .._output.messages import FAILED, USAGE, fail, warn
 from .._output.values import escape, use_utf8
 
 Start = Annotated[str, typer.Option("--from", help="The installed release.")]
@@ -51,7 +51,7 @@ def migrate(
     shard: Shard = None,
     unlogged: Unlogged = False,
 ) -> Result | None:
-    """Install, upgrade or repair the schema, in one transaction."""
+    """Install, upgrade or repair the schema in one transaction, then repair its indexes."""
     host = current_host.get()
     if host and not check and (downgrade or to != _install.HEAD):
         fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
@@ -69,17 +69,33 @@ def migrate(
         )
     if host:
         host.after_migrate()
+    indexes, complete = _repair_indexes(ctx)
+    options += [f"repaired index {escape(name)}" for name in indexes]
+    options += [] if complete else ["indexes still need repair"]
     if change.start == change.end:
         repairs = ["repaired its privileges and records"] if change.repaired else []
         text = f"is at {change.end}: {', '.join(options + repairs) or 'nothing to do'}"
     else:
         text = f"went from {change.start} to {change.end}"
         text += f": {', '.join(options)}" if options else ""
-    repaired = {"repaired": True} if change.repaired else {}
+    repaired = {"repaired": True} if change.repaired or indexes else {}
     return Result(
         {"schema": ctx.schema, "start": change.start, "end": change.end, **repaired},
         f'schema "{escape(ctx.schema)}" {text}',
     )
+
+
+def _repair_indexes(ctx: Invocation) -> tuple[list[str], bool]:
+    """Return the repaired indexes, and whether those are all that needed it."""
+    names: list[str] = []
+    try:
+        with connection_hint(ctx.dsn):
+            names.extend(_indexes.repair(ctx.dsn, ctx.schema))
+    except _indexes.Postponed as error:
+        # The migration has committed, so an open transaction must not fail a deployment.
+        warn(_install.with_hint(error))
+        return names, False
+    return names, True
 
 
 def _check(ctx: Invocation, target: str) -> None:
@@ -93,12 +109,16 @@ def _check(ctx: Invocation, target: str) -> None:
         except VersionMismatch:
             report(_install.installed(conn, ctx.schema))
             raise
+        broken = _indexes.broken(conn, ctx.schema)
     report(state.release)
     hint = "Run: pgq migrate"
     if state.release != target and state.release in path():
         fail(f"the schema is not at {target}. {hint}", FAILED)
     if state.damaged:
         fail(f"the schema's privileges or installation records need repair. {hint}", FAILED)
+    if broken:
+        names = ", ".join(index.name for index in broken)
+        fail(f"these indexes need repair: {names}. {hint}", FAILED)
 
 
 @command(dsn=None)

@@ -45,6 +45,10 @@ class Snooze(Exception):
         self.delay = checked_delay(delay)
 
 
+class UnknownTask(Snooze):
+    """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
+
+
 class AbandonLease(Exception):
     """Raise in a handler to leave the job unsettled until its lease expires, as after a crash."""
 
@@ -179,7 +183,8 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
         case DeadLetter():
             return _failed(job, "dead_letter", error, describe_reason(error, package))
         case Snooze():
-            return Settlement(job, "release", delay=checked_delay(error.delay))
+            reason = "unknown task" if isinstance(error, UnknownTask) else None
+            return Settlement(job, "release", reason, checked_delay(error.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
     retried = job._transaction.retries and not isinstance(error, options.dead_letter_on)

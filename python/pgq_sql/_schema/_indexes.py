@@ -1,0 +1,144 @@
+"""Repairs missing and invalid indexes while the queues run."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+import psycopg
+from psycopg import sql
+
+from .._db._timeouts import LIFT_SESSION_DURATION_LIMITS
+from . import _install
+
+_Connection = psycopg.Connection[Any]
+
+WAIT = "30s"
+"""How long a concurrent build waits for an older transaction, unless lock_timeout is set."""
+_BRIEF_WAIT, _BRIEF_TRIES, _BRIEF_PAUSE = "100ms", 20, 0.4
+"""Calls queue behind a request for a table lock, so it is made briefly and then repeated."""
+
+
+class Postponed(_install.InstallError):
+    """Another session prevents the repair for now."""
+
+
+@dataclass(frozen=True, slots=True)
+class BrokenIndex:
+    """A row of `_broken_indexes`."""
+
+    name: str
+    table: str
+    kind: str
+    definition: str
+
+
+def broken(conn: _Connection, schema: str) -> list[BrokenIndex]:
+    """Return the indexes to repair. Only the owner of a schema at the latest release sees any."""
+    if _install.installed(conn, schema) != _install.resolve(_install.HEAD):
+        return []
+    if not _install.can_call(_install.runner(conn), schema, "_broken_indexes"):
+        return []
+    query = sql.SQL("select index_name, table_name, kind, definition from {}() order by 1")
+    rows = conn.execute(query.format(sql.Identifier(schema, "_broken_indexes")))
+    return [BrokenIndex(*row) for row in rows]
+
+
+def repair(dsn: str | None, schema: str) -> Iterator[str]:
+    """Repair each broken index and yield its name. A later call resumes an interrupted one."""
+    with _install.connect(dsn) as conn:
+        conn.autocommit = True
+        if not broken(conn, schema):
+            return
+        with _repairing(conn, schema):
+            for index in broken(conn, schema):
+                try:
+                    _repair(conn, schema, index)
+                except (psycopg.errors.LockNotAvailable, psycopg.errors.DeadlockDetected) as error:
+                    raise Postponed(
+                        f'an open transaction prevents the repair of index "{index.name}"',
+                        hint="Run pgq migrate again when it has ended.",
+                    ) from error
+                yield index.name
+
+
+@contextmanager
+def _repairing(conn: _Connection, schema: str) -> Iterator[None]:
+    """Exclude other repairs, and set the session's time limits."""
+    key = f"pgq_sql indexes {schema}"
+    # A session that waited here would hold a snapshot, for which the other's build would wait.
+    locked = conn.execute("select pg_try_advisory_lock(hashtextextended(%s, 0))", [key])
+    if locked.fetchone() != (True,):
+        raise Postponed("another session is repairing the indexes", hint="Wait until it ends.")
+    try:
+        conn.execute(LIFT_SESSION_DURATION_LIMITS)
+        conn.execute(
+            "select set_config(name, %s, false) from pg_settings"
+            " where name = 'lock_timeout' and setting = '0'",
+            [WAIT],
+        )
+        yield
+    finally:
+        if not conn.broken:  # behind a pooler, the server session outlives this connection
+            conn.execute("reset all")
+            conn.execute("select pg_advisory_unlock(hashtextextended(%s, 0))", [key])
+
+
+def _repair(conn: _Connection, schema: str, index: BrokenIndex) -> None:
+    name = sql.Identifier(index.name).as_string(conn)
+    qualified = sql.Identifier(schema, index.name).as_string(conn)
+    table = sql.Identifier(schema, index.table).as_string(conn)
+    if index.kind == "leftover":
+        conn.execute(f"drop index concurrently if exists {qualified}".encode())
+        return
+    partitions = conn.execute(
+        "select c.relname from pg_partition_tree(%s::regclass) t"
+        " join pg_class c on c.oid = t.relid where t.isleaf and t.level > 0 order by 1",
+        [table],
+    ).fetchall()
+    if partitions:
+        # A partitioned index cannot be built concurrently, but it adopts those of its partitions.
+        _briefly(conn, f"drop index if exists {qualified}")
+        for (partition,) in partitions:
+            part = BrokenIndex(f"{partition}_{index.name}", partition, index.kind, index.definition)
+            _build(conn, schema, part)
+        _briefly(conn, f"create index {name} on {table} {index.definition}")
+        return
+    _build(conn, schema, index)
+    if index.kind == "primary":
+        _briefly(conn, f"alter table {table} add primary key using index {name}")
+
+
+def _build(conn: _Connection, schema: str, index: BrokenIndex) -> None:
+    """Build the index of one table without blocking writes, unless it exists and is valid."""
+    qualified = sql.Identifier(schema, index.name).as_string(conn)
+    state = "select indisvalid from pg_index where indexrelid = to_regclass(%s)"
+    found = conn.execute(state, [qualified]).fetchone()
+    if found is None:
+        unique = "" if index.kind == "plain" else "unique "
+        name = sql.Identifier(index.name).as_string(conn)
+        table = sql.Identifier(schema, index.table).as_string(conn)
+        create = f"create {unique}index concurrently {name} on {table} {index.definition}"
+        conn.execute(create.encode())
+    elif not found[0]:
+        conn.execute(f"reindex index concurrently {qualified}".encode())
+
+
+def _briefly(conn: _Connection, statement: str) -> None:
+    """Run a statement that locks a table but changes only the catalog."""
+    for remaining in reversed(range(_BRIEF_TRIES)):
+        try:
+            with conn.transaction():
+                conn.execute("select set_config('lock_timeout', %s, true)", [_BRIEF_WAIT])
+                # lock_timeout applies to each partition, and this limit to all of them.
+                conn.execute("set local statement_timeout = '800ms'")
+                conn.execute(statement.encode())
+        except (psycopg.errors.LockNotAvailable, psycopg.errors.QueryCanceled) as error:
+            if not remaining:
+                raise psycopg.errors.LockNotAvailable(str(error)) from error
+            time.sleep(_BRIEF_PAUSE)
+        else:
+            return

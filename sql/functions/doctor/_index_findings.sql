@@ -1,0 +1,63 @@
+-- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Bloat is estimated from the statistics of the last vacuum or analyze, so no index is
+--         read. The estimate gives each row of the table, live or dead, an entry of 64 bytes plus
+--         the row's text keys. A busy queue refills a small index between vacuums, so that is not
+--         a warning.
+create or replace function _index_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
+    case when b.present then 'index invalid' else 'index missing' end,
+    format('index "%s"', b.index_name),
+    format(case b.kind
+        when 'plain' then 'calls that need it read more of table %s'
+        when 'leftover' then 'a REINDEX on table %s is running or was interrupted'
+        else 'calls can fail or store duplicates in table %s'
+      end, b.table_name),
+    'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'
+  from _broken_indexes() b
+  order by b.index_name;
+
+  return query
+  select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
+    'index bloated', format('index "%s"', c.relname),
+    format('%s for about %s rows', pg_size_pretty(c.bytes), t.tuples),
+    format('As the owner of the schema, run: reindex index concurrently %I.%I;',
+      current_schema(), c.relname)
+  from (
+    select r.oid, r.relname, r.relpages * current_setting('block_size')::bigint as bytes
+    from pg_class r
+    where r.relnamespace = to_regnamespace(quote_ident(current_schema())) and r.relkind = 'i'
+    offset 0
+  ) c
+  cross join lateral (
+    select r.relname, greatest(r.reltuples::bigint,
+      pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
+    from pg_class r
+    where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
+    offset 0
+  ) t
+  where c.bytes >= 10 * 2 ^ 20
+    and c.bytes > 5 * t.tuples * (64 + (
+      select coalesce(sum(coalesce((
+        select max(s.avg_width) from pg_stats s
+        where s.schemaname = current_schema() and s.tablename = t.relname and s.attname = a.attname
+      ), 1000)), 0)
+      from pg_attribute a
+      where a.attrelid = c.oid and a.atttypid = 'text'::regtype))
+  order by c.relname;
+end
+$$;

@@ -1,0 +1,102 @@
+-- _job_findings: returns doctor's findings about blocked groups, failing outboxes and unknown
+-- tasks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
+--         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. The
+--         findings name a job instead of quoting its error, which can contain a payload.
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    'List the groups with pgq blocked. Redrive or discard each dead job, or call unblock_group.'
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', q.name),
+    case when s.task is null
+      then format('at least %s deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of at least %s jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then 'Read the error with pgq job. Check that the target is up and has the queue and grants.'
+      else 'Start a worker that imports the module of the task, or cancel the jobs.'
+    end
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.id,
+      -- After a day, a worker retries the job instead of releasing it.
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (starts_with(j.last_error, 'unknown task ') or (
+          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+    from (
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      from job r
+      where r.lane_id = l.id
+        and r.lane_id > 0
+        and r.run_at between coalesce(m.tail, '-infinity') and clock
+      order by r.run_at, r.id
+      limit 250)
+      union all
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+      order by r.run_at, r.id
+      limit 250)
+    ) j
+  ) s
+  where s.task is not null or s.undelivered
+  group by q.name, s.task
+  order by q.name, s.task;
+end
+$$;
