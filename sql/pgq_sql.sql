@@ -545,11 +545,13 @@ comment on column run_limit.sweep_at is 'When _sweep_run_limits next checks the 
 -- Most attempts have no row, because their start follows from the end of the lease; see
 -- _attempt_start. Ending a job does not delete its rows: _sweep_attempt_starts does that later,
 -- in a sweep or when another row is inserted.
+-- An attempt that was released because of an unknown task also has a row, which doctor reads.
 create table attempt_start (
   job_id bigint not null,
   token bigint not null,
   started_at timestamptz,
   sweep_at timestamptz not null,
+  unknown_task boolean,
   primary key (job_id, token)
 );
 
@@ -560,6 +562,8 @@ comment on column attempt_start.job_id is 'Id of the job.';
 comment on column attempt_start.token is 'Token of the attempt.';
 comment on column attempt_start.started_at is 'Database time at the claim, or null if unknown.';
 comment on column attempt_start.sweep_at is 'When _sweep_attempt_starts next checks the row.';
+comment on column attempt_start.unknown_task is
+  'Whether the worker released the job because it does not know the task.';
 
 -- custom_lease: the periods in which leases from claims with their own visibility_timeout end. The
 -- start of an attempt cannot be calculated from a lease that ends in such a period.
@@ -10857,6 +10861,31 @@ $$;
 
 comment on function _record_reported_failures is 'Private: records that the current attempt of each job ended without a crash, although its last_error is that of an expired lease.';
 
+-- _record_unknown_task: records for doctor that an attempt was released because its worker does not
+-- know the job's task.
+--
+-- Locks:  the attempt's row of attempt_start. The caller has locked the job.
+-- Raises: nothing.
+-- Notes:  The next claim changes the job's token, so the record no longer applies after it.
+create or replace function _record_unknown_task(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _record_start(job_id, token, null);
+  update attempt_start s set unknown_task = true
+  where s.job_id = _record_unknown_task.job_id and s.token = _record_unknown_task.token;
+end
+$$;
+
+comment on function _record_unknown_task is 'Private: records for doctor that an attempt was released because its worker does not know the job''s task.';
+
 -- _set_keep_done: overrides the history retention of jobs that are about to be acked.
 --
 -- Locks:  as _lock_batch.
@@ -10980,6 +11009,11 @@ begin
   end loop;
 
   outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+  if 'unknown task' = any (errors) then
+    perform _record_unknown_task(u.id, u.token)
+    from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
+    where u.error = 'unknown task' and u.outcome = 'released';
+  end if;
   if error_details is not null then
     perform _add_error_details(u.id, u.details)
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
@@ -18595,6 +18629,142 @@ $$;
 
 comment on function _apply_storage is 'Private: makes each table and sequence logged or unlogged, as _storage_classes requires.';
 
+-- _expected_indexes: returns the indexes and primary keys that the release declares.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `make sql` generates this file from sql/tables. Do not edit it. The primary key of a
+--         partitioned table stands for one key on each of its partitions.
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
+language sql
+immutable
+set search_path from current
+as $$
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
+      '(id, keep_until)'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
+$$;
+
+comment on function _expected_indexes is 'Private: returns the indexes and primary keys that the release declares.';
+
 -- _drop_legacy_tables: drops the empty history tables of release 0001.
 --
 -- Locks:  those tables. One that is in use is left for the next migration.
@@ -18928,8 +19098,49 @@ comment on function set_shard is
   'shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating '
   'the call changes nothing. Errors: 22023, 25001, JQ004.';
 
--- _storage_findings: returns the findings of doctor about unlogged tables, an index that the
--- upgrade omitted, and the range of job ids.
+-- _broken_indexes: returns the indexes that are missing or invalid, for doctor and pgq migrate.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
+create or replace function _broken_indexes()
+returns table (index_name text, table_name text, kind text, definition text, present boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select case when p.relname is null then e.index_name else p.relname || '_pkey' end,
+    coalesce(p.relname, e.table_name), e.kind, e.definition, x.indisvalid is not null
+  from _expected_indexes() e
+  left join lateral (
+    select h.inhrelid, (select c.relname::text from pg_class c where c.oid = h.inhrelid) as relname
+    from pg_inherits h
+    where e.kind = 'primary'
+      and h.inhparent = to_regclass(e.table_name)
+      and (select c.relispartition from pg_class c where c.oid = h.inhrelid)
+    offset 0
+  ) p on true
+  left join lateral (
+    select i.indisvalid from pg_index i
+    where i.indrelid = coalesce(p.inhrelid, to_regclass(e.table_name))
+      and case e.kind when 'primary' then i.indisprimary
+        else i.indexrelid = to_regclass(e.index_name) end
+    offset 0
+  ) x on true
+  where x.indisvalid is not true
+  union all
+  select c.relname::text, i.indrelid::regclass::text, 'leftover', null, true
+  from pg_class c
+  cross join lateral (select * from pg_index y where y.indexrelid = c.oid offset 0) i
+  where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
+    and c.relname ~ '_cc(new|old)[0-9]*$'
+    and not i.indisvalid
+$$;
+
+comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
+
+-- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -18952,14 +19163,6 @@ as $$
   where (c.relpersistence = 'u') <> s.unlogged
   having count(*) > 0
   union all
-  select 'warning', 'index missing', format('schema "%s"', current_schema()),
-    'without the index passed_over_queue, maintenance reads the pending unparks of all queues',
-    format('As the owner of the schema, run: drop index concurrently if exists '
-      '%1$I.passed_over_queue; create index concurrently passed_over_queue on %1$I.passed_over '
-      '(queue_id, job_id);', current_schema())
-  where not exists (
-    select from pg_index i where i.indexrelid = to_regclass('passed_over_queue') and i.indisvalid)
-  union all
   select 'warning', 'few job ids left', format('shard %s', shard_number()),
     format('%s ids are left', s.seqmax - i.last_value),
     'Move the queues to an installation with an unused shard number.'
@@ -18967,7 +19170,7 @@ as $$
   where s.seqrelid = 'job_id_seq'::regclass and s.seqmax - i.last_value < (s.seqmax - s.seqmin) / 10
 $$;
 
-comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables, an index that the upgrade omitted, and the range of job ids.';
+comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables and the range of job ids.';
 
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
@@ -22121,6 +22324,231 @@ comment on function sweep_queue is
   'history: all queues share the history tables, so only sweep removes history. Errors: JQ001, '
   '22023, 25001.';
 
+-- _backlog_hint: returns doctor's advice for a backlog, which differs for a dead-letter queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _backlog_hint(queue_id bigint, usual text)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current) then
+    return 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.';
+  end if;
+  return usual;
+end
+$$;
+
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
+
+-- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Bloat is estimated from the statistics of the last vacuum or analyze, so no index is
+--         read. The estimate gives each row of the table, live or dead, an entry of 64 bytes plus
+--         the row's text keys. A busy queue refills a small index between vacuums, so that is not
+--         a warning.
+create or replace function _index_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
+    case when b.present then 'index invalid' else 'index missing' end,
+    format('index "%s"', b.index_name),
+    format(case b.kind
+        when 'plain' then 'calls that need it read more of table %s'
+        when 'leftover' then 'a REINDEX on table %s is running or was interrupted'
+        else 'calls can fail or store duplicates in table %s'
+      end, b.table_name),
+    'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'
+  from _broken_indexes() b
+  order by b.index_name;
+
+  return query
+  select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
+    'index bloated', format('index "%s"', c.relname),
+    format('%s for about %s rows', pg_size_pretty(c.bytes), t.tuples),
+    format('As the owner of the schema, run: reindex index concurrently %I.%I;',
+      current_schema(), c.relname)
+  from (
+    select r.oid, r.relname, r.relpages * current_setting('block_size')::bigint as bytes
+    from pg_class r
+    where r.relnamespace = to_regnamespace(quote_ident(current_schema())) and r.relkind = 'i'
+    offset 0
+  ) c
+  cross join lateral (
+    select r.relname, greatest(r.reltuples::bigint,
+      pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
+    from pg_class r
+    where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
+    offset 0
+  ) t
+  where c.bytes >= 10 * 2 ^ 20
+    and c.bytes > 5 * t.tuples * (64 + (
+      select coalesce(sum(coalesce((
+        select max(s.avg_width) from pg_stats s
+        where s.schemaname = current_schema() and s.tablename = t.relname and s.attname = a.attname
+      ), 1000)), 0)
+      from pg_attribute a
+      where a.attrelid = c.oid and a.atttypid = 'text'::regtype))
+  order by c.relname;
+end
+$$;
+
+comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
+
+-- _job_findings: returns doctor's findings about blocked groups, failing outboxes and unknown
+-- tasks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
+--         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. The
+--         findings name a job instead of quoting its error, which can contain a payload.
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    'List the groups with pgq blocked. Redrive or discard each dead job, or call unblock_group.'
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', q.name),
+    case when s.task is null
+      then format('at least %s deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of at least %s jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then 'Read the error with pgq job. Check that the target is up and has the queue and grants.'
+      else 'Start a worker that imports the module of the task, or cancel the jobs.'
+    end
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.id,
+      -- After a day, a worker retries the job instead of releasing it.
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (starts_with(j.last_error, 'unknown task ') or (
+          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+    from (
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      from job r
+      where r.lane_id = l.id
+        and r.lane_id > 0
+        and r.run_at between coalesce(m.tail, '-infinity') and clock
+      order by r.run_at, r.id
+      limit 250)
+      union all
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+      order by r.run_at, r.id
+      limit 250)
+    ) j
+  ) s
+  where s.task is not null or s.undelivered
+  group by q.name, s.task
+  order by q.name, s.task;
+end
+$$;
+
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes and unknown tasks.';
+
+-- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  PostgreSQL does not record when it assigned an id, but the time series does. The result
+--         is the age of an id from at least five minutes ago, or 100,000 if there is no such id.
+create or replace function _old_xid_age(clock timestamptz)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  known constant integer := (
+    select age((m.xact & 4294967295)::text::xid) from queue_minute m
+    where m.minute between clock - interval '20 minutes' and clock - interval '6 minutes'
+    order by m.minute desc
+    limit 1);
+begin
+  return case when known > 0 then known else 100000 end;
+end
+$$;
+
+comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
+
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
 --
 -- Locks:  none.
@@ -22197,7 +22625,8 @@ begin
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
     case when s.paused then 'Call resume_queue to continue processing.'
-      else 'Check that workers are running, add workers, or claim larger batches.' end
+      else _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.') end
   from queue q
   cross join lateral queue_stats(q.name, 1000) s
   where q.current and s.oldest_ready > interval '5 minutes';
@@ -22206,10 +22635,12 @@ $$;
 
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
 
--- _snapshot_findings: returns doctor's findings about transactions and slots that delay vacuum.
+-- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
+-- vacuum.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  Every role sees the transaction ids of a session, but not when its transaction began.
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -22223,6 +22654,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  old_age constant integer := _old_xid_age(clock);
 begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
@@ -22237,6 +22669,33 @@ begin
     and a.pid <> pg_backend_pid();
 
   return query
+  select case when max(h.age) >= old_age then 'warning' else 'info' end,
+    'cannot see transactions', format('role "%s"', current_user),
+    format('%s open transactions have a hidden start; the oldest, pid %s, is %s transactions old',
+      count(*), (array_agg(h.pid order by h.age desc, h.pid))[1], max(h.age)),
+    format('Long transactions go unreported. Keep track_activities on, and as an administrator '
+      'run: grant pg_read_all_stats to %I;', current_user)
+  from (
+    select a.pid, greatest(age(a.backend_xmin), age(a.backend_xid)) as age
+    from pg_stat_activity a
+    where (a.query = '<insufficient privilege>' or a.state = 'disabled')
+      and a.datname = current_database()
+      -- Autovacuum has no role, and does not delay other vacuums.
+      and a.usesysid is not null
+      and a.pid <> pg_backend_pid()
+  ) h
+  where h.age is not null
+  having count(*) > 0;
+
+  return query
+  select 'warning', 'standby holds back vacuum', format('pid %s', r.pid),
+    format('standby "%s" needs a snapshot that is %s transactions old', r.application_name,
+      age(r.backend_xmin)),
+    'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+  from pg_stat_replication r
+  where age(r.backend_xmin) >= old_age;
+
+  return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
     'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
   from pg_prepared_xacts p
@@ -22244,14 +22703,18 @@ begin
 
   return query
   select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
-    case when s.active then 'active' else 'not active' end,
-    'Drop the slot if it is no longer needed.'
+    case when s.active then format('active, and %s transactions behind', age(s.xmin))
+      else 'not active' end,
+    case when s.active
+      then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+      else 'Drop the slot if it is no longer needed.' end
   from pg_replication_slots s
-  where num_nonnulls(s.xmin, s.catalog_xmin) > 0 and not s.active;
+  where case when s.active then age(s.xmin) >= old_age
+    else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
 end
 $$;
 
-comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions and slots that delay vacuum.';
+comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
 
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
@@ -22320,7 +22783,7 @@ begin
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
     format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    'Add workers, or raise max_backlog with alter_queue.'
+    _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.')
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b
@@ -22335,8 +22798,8 @@ comment on function _worker_findings is 'Private: returns doctor''s findings abo
 --
 -- Locks:  as _worker_findings.
 -- Raises: nothing.
--- Notes:  Reads at most 1,000 jobs per lane, or max_backlog if that is set. Transactions of other
---         roles are visible only if the schema's owner has pg_read_all_stats.
+-- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
+--         finding needs a row in docs/howto/monitor.md and a test; see test_findings_listed.py.
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -22352,6 +22815,7 @@ as $$
 begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
+  return query select * from _job_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -22376,6 +22840,7 @@ begin
 
   return query select * from _installation_findings();
   return query select * from _storage_findings();
+  return query select * from _index_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
@@ -22387,11 +22852,10 @@ $$;
 
 comment on function doctor is
   'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks for long transactions, open producers, unswept leases, backlogs, queues '
-  'above their max_backlog, ready jobs with no live worker, stalled workers, failing '
-  'schedules, dead rows, functions that were changed or are open to PUBLIC, missing privileges or '
-  'installation records, unlogged tables, a missing index, few remaining job ids, and disabled '
-  'autovacuum. Later versions may add findings.';
+  'remedy. Checks what holds back vacuum, backlogs, blocked groups, failing outboxes, unknown '
+  'tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the '
+  'installation. Also reports transactions that the owner of the schema cannot see. '
+  'Later versions may add findings.';
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
 --
@@ -24812,6 +25276,7 @@ comment on function settle_and_claim is
   'Settles jobs and then claims up to n, in one call. actions (ack by default, retry, release or '
   'dead_letter), results, errors, error_details, delays and resent have one element per job. '
   'So does keep_dones, which applies to acks as in ack_and_keep. '
+  'A release with the error ''unknown task'' is reported by doctor until the next claim. '
   'error_details appear in job_errors, up to 8 kB each. Each settled job '
   'returns a row with outcome, job_id and its ordinal in job_ids. The outcome is that of the '
   'action, or ''acked without result'' if the result was too large to store. Set resent when '

@@ -9,7 +9,7 @@
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
-volatile
+stable
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off

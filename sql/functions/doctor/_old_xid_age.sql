@@ -7,7 +7,7 @@
 create or replace function _old_xid_age(clock timestamptz)
 returns integer
 language plpgsql
-volatile
+stable
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
