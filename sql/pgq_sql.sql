@@ -5223,7 +5223,10 @@ begin
   where s.ctid = any (due)
     and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
     and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
-    and not exists (select from done_job d where d.id = s.job_id and d.token = s.token offset 0);
+    and not exists (
+      select from done_job d
+      where d.id = s.job_id and d.token = s.token and d.keep_until > clock
+      offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end
@@ -6047,7 +6050,8 @@ begin
         offset 0)
     returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d
-      where d.id = r.job_id and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      where d.id = r.job_id and d.keep_until > clock
+        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
       offset 0) as shortened
   loop
     if ended.shortened then

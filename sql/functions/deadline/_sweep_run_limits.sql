@@ -39,7 +39,8 @@ begin
         offset 0)
     returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d
-      where d.id = r.job_id and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      where d.id = r.job_id and d.keep_until > clock
+        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
       offset 0) as shortened
   loop
     if ended.shortened then

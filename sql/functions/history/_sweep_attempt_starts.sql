@@ -30,7 +30,10 @@ begin
   where s.ctid = any (due)
     and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
     and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
-    and not exists (select from done_job d where d.id = s.job_id and d.token = s.token offset 0);
+    and not exists (
+      select from done_job d
+      where d.id = s.job_id and d.token = s.token and d.keep_until > clock
+      offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end
