@@ -1,54 +1,119 @@
-"""The actions that the pages offer for jobs, and the messages for their outcomes."""
+"""The actions of `change_jobs`, and which actions a page offers for its jobs."""
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from starlette.requests import Request
 
+from .._sql_interface import FUNCTIONS
+from ._outcomes import Outcome, unchanged_in
+from ._queries import Row, client_of, select
+
 
 @dataclass(frozen=True)
-class Action:
-    """An action of `change_jobs`. `states` determines only where its button appears."""
+class JobAction:
+    """An action of `change_jobs`, with the states that the function accepts for it."""
 
     success: str
     states: tuple[str, ...]
     effect: str
-    destructive: bool = False
+    warning: str = ""
+    """What the user loses. An action with a warning always asks for confirmation."""
 
 
 _PENDING = ("ready", "scheduled", "waiting")
-_LIVE = (*_PENDING, "suspended", "running")
+LIVE = (*_PENDING, "suspended", "running")
 
-ACTIONS = {
-    "promote": Action("promoted", ("scheduled",), "A promoted job is due immediately."),
-    "suspend": Action("suspended", _PENDING, "A suspended job does not run until it is resumed."),
-    "resume": Action("resumed", ("suspended",), "A resumed job can run again."),
-    "redrive": Action("redriven", ("dead",), "A redriven job restarts its attempts."),
-    "cancel": Action(
-        "cancelled",
-        _LIVE,
-        "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end.",
-        destructive=True,
+JOB_ACTIONS = {
+    "promote": JobAction("promoted", ("scheduled",), "A promoted job is due immediately."),
+    "suspend": JobAction(
+        "suspended", _PENDING, "A suspended job does not run until it is resumed."
     ),
-    "discard": Action("discarded", ("dead",), "A discarded job is deleted.", destructive=True),
+    "resume": JobAction("resumed", ("suspended",), "A resumed job can run again."),
+    "redrive": JobAction(
+        "redriven",
+        ("dead",),
+        "A redriven job restarts its attempts, as do the other dead jobs of its tree.",
+    ),
+    "cancel": JobAction(
+        "cancelled",
+        LIVE,
+        "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end.",
+        "If the job or its queue has keep_done, pgq restore can bring it back for that long."
+        " Otherwise it is deleted.",
+    ),
+    "discard": JobAction(
+        "discarded", ("dead",), "A discarded job is deleted.", "This cannot be undone."
+    ),
 }
 
-OUTCOMES = {
-    **{state: f"{{}} unchanged: currently {state}." for state in _LIVE},
-    **{action.success: f"{{}} {action.success}." for action in ACTIONS.values()},
-    "has children": "{} unchanged: cancel the children first, or use pgq cancel --cascade.",
-    "parent ended": "{} unchanged: the parent has ended.",
-    "queue dropped": "{} unchanged: the queue was dropped.",
-    "skipped": "{} unchanged: no longer matching.",
-    "gone": "{} unchanged: already ended.",
-}
+CHANGE_COLUMNS = FUNCTIONS["change_jobs"].columns
+CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb, cursor => %(cursor)s::text,
+  n => %(n)s::integer, dry_run => %(dry_run)s::boolean, cascade => %(cascade)s::boolean)"""
 
 
-def offered(request: Request, states: set[str]) -> dict[str, Action]:
+def outcomes_of(rows: Iterable[Row]) -> list[Outcome]:
+    """Return the outcomes in rows that have the columns `outcome` and `job_id`."""
+    return [(row["outcome"], row["job_id"]) for row in rows]
+
+
+def only(name: str, job_id: int) -> dict[str, object]:
+    """Return arguments of `change_jobs` that select one job. Release 0002 has no key `ids`."""
+    job_filter = json.dumps({"state": JOB_ACTIONS[name].states})
+    return {"action": name, "filter": job_filter, "cursor": f"{job_id - 1}:{job_id}", "n": 1}
+
+
+def preview(request: Request, name: str, job: Row) -> list[Outcome]:
+    """Return the outcomes that an action on one job would have."""
+    if job["state"] not in JOB_ACTIONS[name].states:
+        return [(unchanged_in(job["state"]), job["job_id"])]
+    values = only(name, job["job_id"]) | {"dry_run": True, "cascade": False}
+    return outcomes_of(select(request, CHANGE_COLUMNS, CHANGE, None, **values))
+
+
+def offered(request: Request, states: Iterable[str]) -> dict[str, JobAction]:
     """Return the actions that the user can apply to jobs in any of these states."""
+    present = set(states)
     return {
         name: action
-        for name, action in ACTIONS.items()
-        if request.state.can_change and states.intersection(action.states)
+        for name, action in JOB_ACTIONS.items()
+        if "change matching jobs" in request.state.allowed and present.intersection(action.states)
     }
+
+
+def offered_for_rows(request: Request, jobs: Iterable[Row]) -> dict[str, JobAction]:
+    """Return the actions that the user can apply to a selection of these jobs."""
+    can_select = "change selected jobs" in request.state.allowed
+    return offered(request, (job["state"] for job in jobs)) if can_select else {}
+
+
+def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
+    """Return the last path segment, the label and whether to confirm, for each possible action."""
+    found, allowed = {}, request.state.allowed
+    has_children = False
+    if "cancel tree" in allowed and job["state"] in LIVE:
+        counts = client_of(request).child_counts([job["job_id"]])
+        has_children = any(row.unfinished for row in counts)
+    for name, action in offered(request, [job["state"]]).items():
+        if name == "cancel":  # Its dry run would read all descendants at each refresh.
+            count = int(not has_children)
+        else:
+            count = sum(outcome == action.success for outcome, _ in preview(request, name, job))
+        if count:
+            found[name] = (name, bool(action.warning) or count > 1)
+    if has_children and job["parent_id"]:
+        found["cancel-subtree"] = ("cancel with descendants", True)
+    if "cancel tree" in allowed and job["state"] in LIVE and (has_children or job["parent_id"]):
+        found["cancel-tree"] = ("cancel tree", True)
+    if "copy job" in allowed and has_queue(request, job):
+        found["copy"] = ("enqueue a copy", True)
+    return found
+
+
+def has_queue(request: Request, job: Row) -> bool:
+    """Return whether the job's queue exists. Dead and done jobs can outlast it."""
+    source = "{schema}.queues where queue = %(queue)s::text"
+    return job["state"] in LIVE or bool(select(request, ["queue"], source, queue=job["queue"]))

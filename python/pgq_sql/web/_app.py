@@ -21,7 +21,7 @@ from ..client._views import missing_shards
 from ..errors import PgqError
 from . import _database, _security
 from ._render import error_page
-from ._routes import ROUTES
+from ._routes import ACTIONS, ROUTES
 from ._security import Auth
 
 _MAX_THREADS = 8
@@ -49,6 +49,7 @@ def create_app(
     Pass either `password`, for HTTP Basic authentication with any user name, or `auth`, a sync or
     async function that receives each Starlette `Request`. It returns True to accept the request,
     False to reject it, or a `Response` to send instead, such as a redirect to a login page.
+    It can set `request.scope["user"]` to the name that the log of actions shows.
 
     `read_only` disables all actions. `hide_payloads` omits payloads, headers, progress and results.
     `statement_timeout` limits each query, in seconds.
@@ -119,17 +120,18 @@ class Dashboard:
         state.client = self._client
         state.hide_payloads = self._hide_payloads
         state.csrf_token = _security.csrf_token(request)
-        state.can_change = False
+        state.allowed = set()
         _security.check_url(request)
         if _is_change(request.scope):
             state.form = await _security.checked_form(request)
 
     async def _check_access(self, request: Request) -> None:
-        is_admin = await run_in_threadpool(_database.check_access, self._client)
-        request.state.missing_shards = await run_in_threadpool(missing_shards, self._client)
-        request.state.can_change = is_admin and not self._read_only
-        if _is_change(request.scope) and not request.state.can_change:
-            raise HTTPException(403, "This dashboard is read-only.")
+        state, functions = request.state, [action.function for action in ACTIONS]
+        state.access = await run_in_threadpool(
+            _database.check_access, self._client, functions, self._read_only
+        )
+        state.missing_shards = await run_in_threadpool(missing_shards, self._client)
+        state.allowed = {action.name for action in ACTIONS if not action.obstacle(state.access)}
 
 
 def _is_change(scope: Scope) -> bool:

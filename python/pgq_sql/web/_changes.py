@@ -1,145 +1,242 @@
-"""The endpoints that change jobs. GET asks for confirmation, and POST applies the action."""
+"""Changes one job, a tree, selected jobs, the matches of a filter, or dead letters.
+
+Each `ask_` function returns a confirmation page, and its counterpart applies the action.
+"""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
+import json
+from collections.abc import Collection, Sequence
+from functools import partial
+from urllib.parse import parse_qsl
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._sql_interface import FUNCTIONS
-from ..client._internal import database_of
-from ..errors import translated
+from .._db._conninfo import Connection
 from . import _filter
-from ._actions import ACTIONS, OUTCOMES
-from ._format import jobs
+from ._actions import CHANGE, CHANGE_COLUMNS, JOB_ACTIONS, LIVE, only, outcomes_of, preview
+from ._confirmation import (
+    UNCHANGED,
+    apply_checked,
+    ask_about_jobs,
+    check_confirmed,
+    confirmed_ids,
+    confirmed_number,
+)
 from ._jobs import find_job
-from ._queries import client_of, integer, select
-from ._render import redirect, render, url
+from ._outcomes import Outcome, Result, unchanged_in
+from ._queries import PAGE, Row, client_of, integer, select
+from ._render import url
 
 BATCH = 10_000
 """The number of jobs that one confirmation selects. They change in one transaction."""
 
 _MORE = "More jobs may remain. Repeat the action, or use the command line to change them all."
-_UNCHANGED = "No job was changed. Go back and confirm again."
-_CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb,
-  cursor => %(cursor)s::text, n => %(n)s::integer, dry_run => %(dry_run)s::boolean)"""
 _REDRIVE = """{schema}.redrive_queue(
   %(queue)s::text, n => %(n)s::integer, dry_run => %(dry_run)s::boolean)"""
+_STATES = """unnest(%(ids)s::bigint[]) u (id), {schema}.get_job(u.id) where job_id is not null"""
 
 
-def _action(request: Request) -> str:
-    name: str = request.path_params.get("action", "redrive")
-    if name not in ACTIONS:
-        raise HTTPException(404, f"The action must be one of {', '.join(ACTIONS)}.")
-    if not request.state.can_change:
-        raise HTTPException(403, "This dashboard is read-only.")
+def _name(request: Request) -> str:
+    name: str = request.path_params["action"]
+    if name not in JOB_ACTIONS:
+        raise HTTPException(404, f"The action must be one of {', '.join(JOB_ACTIONS)}.")
     return name
 
 
-def _confirm(
-    request: Request, ids: list[int], selection: object, back: str, notes: Sequence[str] = ()
-) -> Response:
-    name = _action(request)
-    return render(
+def _change(
+    request: Request, conn: Connection | None, dry_run: bool, **values: object
+) -> list[Row]:
+    values = {"cursor": None, "n": BATCH, "cascade": False, "dry_run": dry_run} | values
+    return select(request, CHANGE_COLUMNS, CHANGE, conn, **values)
+
+
+def _change_confirmed(request: Request, **values: object) -> list[Outcome]:
+    return apply_checked(
         request,
-        "confirm",
-        live=False,
-        name=name,
-        action=ACTIONS[name],
-        count=len(ids),
-        first_id=min(ids, default=0),
-        last_id=max(ids, default=0),
-        selection=selection,
-        back=back,
-        notes=notes,
+        lambda conn, dry_run: outcomes_of(_change(request, conn, dry_run, **values)),
+        partial(check_confirmed, request, str(values["action"])),
     )
 
 
-def _confirmed(request: Request, name: str) -> int:
-    return integer(name, request.state.form.get(name, ""))
+def _about(job: Row) -> Row:
+    return {"job": f"#{job['job_id']}", "queue": job["queue"], "state": job["state"]}
 
 
-def _passes(is_router: bool) -> list[tuple[bool, bool]]:
-    """Return (dry run, compare with the confirmation) for each call that a change needs.
+def _result_for(job: Row, outcomes: Sequence[Outcome]) -> Result:
+    """Return to the job's page, unless the job may have been deleted."""
+    subject = {"job": job["job_id"], "queue": job["queue"]}
+    if any(outcome in ("cancelled", "discarded", "gone") for outcome, _ in outcomes):
+        return Result(subject, outcomes, "/jobs", {"queue": job["queue"]})
+    return Result(subject, outcomes, f"/jobs/{job['job_id']}")
 
-    A router cannot roll a call back, so there a dry run is compared instead of the change.
-    """
-    return [(True, True), (False, False)] if is_router else [(False, True)]
+
+def ask_one(request: Request) -> Response:
+    """Ask whether to change one job."""
+    name, job = _name(request), find_job(request)
+    back = url(request, f"/jobs/{job['job_id']}")
+    return ask_about_jobs(request, name, preview(request, name, job), _about(job), back)
 
 
-def one(request: Request) -> Response:
-    """Change one job."""
-    client, name, job = client_of(request), _action(request), find_job(request)
-    job_id = job["job_id"]
-    path = f"/jobs/{job_id}"
-    if request.method != "POST":
-        selection = {"job": f"#{job_id}", "queue": job["queue"], "state": job["state"]}
-        ids = [job_id]
-        if name == "redrive":
-            ids = [row.job_id for row in client.redrive(ids, dry_run=True)]
-        return _confirm(request, ids, selection, url(request, path))
-    if name == "redrive":
-        outcomes = [row.outcome for row in client.redrive([job_id])]
-    elif name == "discard":
-        outcomes = ["discarded"] * client.discard_dead([job_id])
+def one(request: Request) -> Result:
+    """Change one job. A redrive includes the other dead jobs of its tree."""
+    name, job = _name(request), find_job(request)
+    if job["state"] not in JOB_ACTIONS[name].states:
+        return _result_for(job, preview(request, name, job))
+    values = only(name, job["job_id"])
+    if confirmed_ids(request):
+        outcomes = _change_confirmed(request, **values)
     else:
-        outcomes = [getattr(client, name)(job_id)]
-    if ACTIONS[name].destructive and ACTIONS[name].success in outcomes:
-        return redirect(request, "/jobs", outcomes, queue=job["queue"])
-    return redirect(request, path, outcomes)
+        outcomes = outcomes_of(_change(request, None, False, **values))
+    return _result_for(job, outcomes or [("skipped", job["job_id"])])
 
 
-def matching(request: Request) -> Response:
-    """Change the jobs that match a filter, but never more jobs than the user confirmed."""
-    name, given = _action(request), _filter.conditions(request)
-    success, columns = ACTIONS[name].success, FUNCTIONS["change_jobs"].columns
-    values = {"action": name, "filter": _filter.as_json(request), "n": BATCH}
-    if request.method != "POST":
-        rows = select(request, columns, _CHANGE, None, cursor=None, dry_run=True, **values)
-        ids = [row["job_id"] for row in rows if row["outcome"] == success]
-        others = Counter(row["outcome"] for row in rows if row["outcome"] != success)
-        notes = [OUTCOMES[outcome].format(jobs(count)) for outcome, count in others.items()]
-        if rows and rows[0]["next_cursor"]:
-            notes.append(_MORE)
-        return _confirm(request, ids, given, url(request, "/jobs", **given), notes)
+def _top(request: Request, job: Row, whole: bool) -> int:
+    """Return the id of the job, or for the `whole` tree that of its highest live ancestor."""
+    source = "{schema}.get_job(%(id)s::bigint) where state = any (%(live)s::text[])"
+    while whole and job["state"] in LIVE and job["parent_id"]:
+        rows = select(
+            request, ["job_id", "parent_id", "state"], source, id=job["parent_id"], live=list(LIVE)
+        )
+        if not rows:
+            break
+        (job,) = rows
+    return int(job["job_id"])
 
-    count = _confirmed(request, "count")
+
+def ask_tree(request: Request, whole: bool) -> Response:
+    """Ask whether to cancel a job with its descendants, or the `whole` tree that it belongs to."""
+    job = find_job(request)
+    top = _top(request, job, whole)
+    outcomes = outcomes_of(_change(request, None, True, **only("cancel", top), cascade=True))
+    subject = _about(job) | {"cancels": f"#{top} and its unfinished descendants"}
+    back = url(request, f"/jobs/{job['job_id']}")
+    outcomes = outcomes or [(unchanged_in(job["state"]), top)]
+    return ask_about_jobs(request, "cancel", outcomes, subject, back)
+
+
+def tree(request: Request, whole: bool) -> Result:
+    """Cancel the jobs that `ask_tree` counted."""
+    job = find_job(request)
+    top = _top(request, job, whole)
+    outcomes = _change_confirmed(request, **only("cancel", top), cascade=True)
+    return _result_for(job, outcomes or [("gone", top)])
+
+
+def _selection(request: Request) -> tuple[list[int], dict[str, str]]:
+    """Return the ids of the selected rows, and the parameters of the list that showed them."""
+    ids = sorted({integer("A job id", text) for text in request.query_params.getlist("selected")})
+    if len(ids) > PAGE:
+        raise HTTPException(400, f"Select at most {PAGE} jobs.")
+    listing = dict(parse_qsl(request.query_params.get("list", "").removeprefix("?")))
+    listing.pop("outcome", None)
+    return ids, listing
+
+
+def _change_ids(
+    request: Request, name: str, ids: Collection[int], conn: Connection | None, dry_run: bool
+) -> list[Outcome]:
+    """Change the given jobs. A router needs one call for each shard."""
+    outcomes: list[Outcome] = []
+    job_filter, cursor = json.dumps({"ids": sorted(ids)}), None
+    while ids:
+        rows = _change(request, conn, dry_run, action=name, filter=job_filter, cursor=cursor)
+        outcomes += outcomes_of(rows)
+        if not (cursor := rows and rows[0]["next_cursor"]):
+            break
+    return outcomes
+
+
+def _omitted(
+    request: Request, name: str, ids: Sequence[int], outcomes: Sequence[Outcome]
+) -> list[Outcome]:
+    """Return the reason for each selected job that has no outcome."""
+    reported = {job_id for _, job_id in outcomes}
+    omitted = [job_id for job_id in ids if job_id not in reported]
+    reasons = {}
+    for row in select(request, ["job_id", "state"], _STATES, ids=omitted):
+        is_possible = row["state"] in JOB_ACTIONS[name].states
+        reasons[row["job_id"]] = "unconfirmed" if is_possible else unchanged_in(row["state"])
+    return [(reasons.get(job_id, "gone"), job_id) for job_id in omitted]
+
+
+def ask_selected(request: Request) -> Response:
+    """Ask whether to change the jobs whose rows the user selected."""
+    name, (ids, listing) = _name(request), _selection(request)
+    outcomes = _change_ids(request, name, ids, None, True)
+    outcomes += _omitted(request, name, ids, outcomes)
+    subject = {"selected": ", ".join(f"#{job_id}" for job_id in ids) or "no rows"}
+    added = sum(outcome == "redriven" and job_id not in ids for outcome, job_id in outcomes)
+    notes = [f"The count includes {added:,} more of the same trees."] if added else []
+    return ask_about_jobs(request, name, outcomes, subject, url(request, "/jobs", **listing), notes)
+
+
+def selected(request: Request) -> Result:
+    """Change those of the selected jobs that the confirmation counted."""
+    name, (ids, listing) = _name(request), _selection(request)
+    confirmed = confirmed_ids(request).intersection(ids) if confirmed_ids(request) else set(ids)
+    change = partial(_change_ids, request, name, confirmed)
+    outcomes = apply_checked(request, change, partial(check_confirmed, request, name))
+    others = _change_ids(request, name, set(ids) - confirmed, None, True)
+    outcomes += [one for one in others if one[0] != JOB_ACTIONS[name].success and one[1] in ids]
+    outcomes += _omitted(request, name, ids, outcomes)
+    return Result({"jobs": ids}, outcomes, "/jobs", listing)
+
+
+def ask_matching(request: Request) -> Response:
+    """Ask whether to change the jobs that match a filter."""
+    name, given = _name(request), _filter.conditions(request)
+    rows = _change(request, None, True, action=name, filter=_filter.as_json(request))
+    notes = [_MORE] if rows and rows[0]["next_cursor"] else []
+    back = url(request, "/jobs", **given)
+    return ask_about_jobs(request, name, outcomes_of(rows), given, back, notes)
+
+
+def matching(request: Request) -> Result:
+    """Change the jobs that match a filter, but only those that the user confirmed."""
+    name, given = _name(request), _filter.conditions(request)
+    count = confirmed_number(request, "count")
     # The range of ids excludes newer jobs. On a router, those of earlier shards have lower ids.
     # "AFTER:LAST" is the documented cursor for a range, and the only form that release 0002 has.
     is_router = client_of(request).is_router()
     first_id = integer("first_id", request.state.form.get("first_id", "0")) if is_router else 0
-    cursor = f"{max(first_id - 1, 0)}:{_confirmed(request, 'last_id')}"
-    for dry_run, verify in _passes(is_router):
-        with translated(), database_of(client_of(request)).borrow() as conn, conn.transaction():
-            rows = select(request, columns, _CHANGE, conn, cursor=cursor, dry_run=dry_run, **values)
-            outcomes = [row["outcome"] for row in rows]
-            if verify and (changed := outcomes.count(success)) > count:
-                raise HTTPException(
-                    409,
-                    f"You confirmed {jobs(count)}, but the filter now selects {changed:,}."
-                    f" {_UNCHANGED}",
-                )
-    outcomes += ["skipped"] * (min(count, BATCH) - len(outcomes))
-    return redirect(request, "/jobs", outcomes, **given)
+    cursor = f"{max(first_id - 1, 0)}:{confirmed_number(request, 'last_id')}"
+    job_filter = _filter.as_json(request)
+    outcomes = _change_confirmed(request, action=name, filter=job_filter, cursor=cursor)
+    if listed := confirmed_ids(request):
+        outcomes += [("skipped", one) for one in sorted(listed - {one for _, one in outcomes})]
+    else:
+        outcomes += [("skipped", None)] * (min(count, BATCH) - len(outcomes))
+    return Result(given, outcomes, "/jobs", given)
 
 
-def letters(request: Request) -> Response:
+def ask_letters(request: Request) -> Response:
+    """Ask whether to redrive the dead letters of a dead-letter queue."""
+    queue = request.query_params.get("queue", "")
+    rows = client_of(request).redrive_queue(queue, n=BATCH, dry_run=True)
+    outcomes = [("redriven", row.letter_id) for row in rows]
+    notes = [_MORE] if len(rows) == BATCH else []
+    subject = {"dead-letter queue": queue}
+    return ask_about_jobs(request, "redrive", outcomes, subject, url(request, "/dead"), notes)
+
+
+def letters(request: Request) -> Result:
     """Redrive the dead letters of a dead-letter queue, but none newer than the confirmed ones."""
-    _action(request)
-    client, queue = client_of(request), request.query_params.get("queue", "")
-    if request.method != "POST":
-        ids = [row.letter_id for row in client.redrive_queue(queue, n=BATCH, dry_run=True)]
-        notes = [_MORE] if len(ids) == BATCH else []
-        return _confirm(request, ids, {"dead-letter queue": queue}, url(request, "/dead"), notes)
-    count, last_id = _confirmed(request, "count"), _confirmed(request, "last_id")
-    values = {"queue": queue, "n": min(count, BATCH)}
-    for dry_run, verify in _passes(client.is_router()):
-        with translated(), database_of(client).borrow() as conn, conn.transaction():
-            redriven = select(request, ["letter_id"], _REDRIVE, conn, dry_run=dry_run, **values)
-            if verify and any(row["letter_id"] > last_id for row in redriven):
-                problem = "Some of the confirmed dead letters are gone."
-                raise HTTPException(409, f"{problem} {_UNCHANGED}")
-    return redirect(request, "/dead", ["redriven"] * len(redriven))
+    queue = request.query_params.get("queue", "")
+    count, last_id = confirmed_number(request, "count"), confirmed_number(request, "last_id")
+
+    def change(conn: Connection, dry_run: bool) -> list[Outcome]:
+        values = {"queue": queue, "n": min(count, BATCH), "dry_run": dry_run}
+        rows = select(request, ["letter_id"], _REDRIVE, conn, **values)
+        return [("redriven", row["letter_id"]) for row in rows]
+
+    def check(outcomes: list[Outcome]) -> None:
+        if any(letter_id and letter_id > last_id for _, letter_id in outcomes):
+            raise HTTPException(409, f"Some of the confirmed dead letters are gone. {UNCHANGED}")
+        check_confirmed(request, "redrive", outcomes)
+
+    outcomes = apply_checked(request, change, check)
+    outcomes += [("gone", None)] * (min(count, BATCH) - len(outcomes))
+    return Result({"queue": queue}, outcomes, "/dead")

@@ -6,7 +6,7 @@ import json
 import logging
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from decimal import Decimal
@@ -22,9 +22,14 @@ from ..client._internal import Source, database_of, queue_transaction
 OLDEST_RELEASE = "0002"
 MAX_TIMEOUT = 86_400
 
-_IS_ADMIN = """\
-select pg_catalog.has_function_privilege(
-  pg_catalog.quote_ident(%(schema)s) || '.pause_queue(text)', 'execute')"""
+_ADMIN_FUNCTION = "pause_queue"
+"""A role that may call this function has the admin capability."""
+
+_CALLABLE = """\
+select p.proname::text from pg_catalog.pg_proc p
+where p.pronamespace = pg_catalog.quote_ident(%(schema)s)::regnamespace
+  and p.proname = any (%(functions)s::name[])
+  and pg_catalog.has_function_privilege(p.oid, 'execute')"""
 
 _STATUS = {
     errors.InvalidArgument: 400,
@@ -68,16 +73,27 @@ def open_client(conninfo: str | Pool | None, schema: str, timeout: float) -> Cli
     return client
 
 
-def check_access(client: Client) -> bool:
-    """Return whether the role may change jobs. Raise VersionMismatch for an unusable schema."""
+@dataclass(frozen=True)
+class Access:
+    """What decides which actions are available."""
+
+    release: str
+    functions: frozenset[str]
+    can_change: bool
+
+
+def check_access(client: Client, functions: Iterable[str], read_only: bool) -> Access:
+    """Find which `functions` the role may call. Raise VersionMismatch for an unusable schema."""
     if (release := client.check()) < OLDEST_RELEASE:
         raise errors.VersionMismatch(
             f"the dashboard requires schema release {OLDEST_RELEASE} or later,"
             f' but schema "{client.schema}" is at {release}',
             hint="Run `pgq migrate` to upgrade it.",
         )
-    ((is_admin,),) = database_of(client).query(_IS_ADMIN, schema=client.schema)
-    return bool(is_admin)
+    names = [_ADMIN_FUNCTION, *functions]
+    rows = database_of(client).query(_CALLABLE, schema=client.schema, functions=names)
+    found = frozenset(name for (name,) in rows)
+    return Access(release, found, _ADMIN_FUNCTION in found and not read_only)
 
 
 def describe(error: errors.PgqError | psycopg.Error) -> tuple[int, str]:

@@ -16,7 +16,7 @@ from .._task_names import MAX_SHOWN
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
 from . import _counts, _filter, _format
-from ._actions import offered
+from ._actions import offered, offered_for_job, offered_for_rows
 from ._database import describe
 from ._graph import related_jobs
 from ._order import read_page
@@ -102,6 +102,7 @@ def search(request: Request) -> Response:
         tabs={given.get("state"): count} | _counts.by_state(request, given, job_filter),
         task_names=_task_names(request, given.get("queue"), jobs),
         total=f"{count} jobs" if count.more else _format.jobs(count.value),
+        row_actions=offered_for_rows(request, jobs),
         actions=offered(request, states) if given else {},
     )
 
@@ -169,7 +170,7 @@ def job(request: Request) -> Response:
         blocked=blocked_by(request, found),
         children=kept_children(request, found),
         graph=related_jobs(request, job_id),
-        actions=offered(request, {found["state"]}),
+        actions=offered_for_job(request, found),
     )
 
 

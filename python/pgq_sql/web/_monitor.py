@@ -27,7 +27,7 @@ from ._queries import (
     queue_names,
     select,
 )
-from ._render import redirect, render
+from ._render import render
 
 OVERVIEW_QUEUES = 10
 
@@ -100,13 +100,6 @@ def queue(request: Request) -> Response:
     return render(request, "queue", queue=stats, settings=settings, **activity(request, name))
 
 
-def set_queue_paused(request: Request, paused: bool) -> Response:
-    """Pause or resume a queue."""
-    client, name = client_of(request), request.query_params.get("name", "")
-    (client.pause_queue if paused else client.resume_queue)(name)
-    return redirect(request, "/queue", name=name)
-
-
 def schedules(request: Request) -> Response:
     """List schedules with their next three runs."""
     rows = select(
@@ -120,13 +113,6 @@ def schedules(request: Request) -> Response:
     for row in rows:
         row["last_error"] = _schedule_error(request, row["last_error"] or "")
     return render(request, "schedules", schedules=rows, next=following)
-
-
-def set_schedule_paused(request: Request, paused: bool) -> Response:
-    """Pause or resume a schedule."""
-    client, name = client_of(request), request.query_params.get("name", "")
-    (client.pause_schedule if paused else client.resume_schedule)(name)
-    return redirect(request, "/schedules", after=request.query_params.get("after"))
 
 
 def workers(request: Request) -> Response:

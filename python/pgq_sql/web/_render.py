@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Iterable, Iterator
 from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote, urlencode
@@ -15,7 +13,7 @@ from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from .._controls import CONTROLS, escaped
 from . import _format
-from ._actions import OUTCOMES
+from ._outcomes import messages
 
 _TEMPLATES = Environment(
     loader=PackageLoader("pgq_sql.web"),
@@ -51,7 +49,7 @@ def render(
         live=live,
         url=partial(url, request),
         here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
-        outcomes=list(_outcomes(request)),
+        outcomes=list(messages(request.query_params.getlist("outcome"))),
     )
     return HTMLResponse(_show_controls(page), status)
 
@@ -79,16 +77,6 @@ def error_page(request: Request, status: int, message: str) -> Response:
     )
 
 
-def redirect(
-    request: Request, path: str, outcomes: Iterable[str] = (), /, **parameters: object
-) -> Response:
-    """Redirect to a page, which reports the number of jobs with each outcome."""
-    counts = [f"{count} {outcome}" for outcome, count in Counter(outcomes).items()]
-    return RedirectResponse(url(request, path, **parameters, outcome=counts), 303)
-
-
-def _outcomes(request: Request) -> Iterator[str]:
-    """Accept only known outcomes, so that a link cannot supply its own message."""
-    for text in request.query_params.getlist("outcome"):
-        if (found := re.fullmatch(r"([0-9]{1,9}) (.+)", text)) and found[2] in OUTCOMES:
-            yield OUTCOMES[found[2]].format(_format.jobs(int(found[1])))
+def redirect(request: Request, path: str, /, **parameters: object) -> Response:
+    """Redirect to a page of the dashboard."""
+    return RedirectResponse(url(request, path, **parameters), 303)

@@ -5,10 +5,76 @@ from functools import partial
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from . import _changes, _jobs, _monitor
+from . import _changes, _jobs, _monitor, _new_jobs, _settings
+from ._endpoint import Action
 
-_post = partial(Route, methods=["POST"])
-_confirmed = partial(Route, methods=["GET", "POST"])
+ACTIONS = [
+    Action(
+        "pause queue",
+        "/queue/pause",
+        "pause_queue",
+        partial(_settings.set_queue_paused, paused=True),
+    ),
+    Action(
+        "resume queue",
+        "/queue/resume",
+        "resume_queue",
+        partial(_settings.set_queue_paused, paused=False),
+    ),
+    Action("change limits", "/queue/limits", "alter_queue", _settings.limits, _settings.ask_limits),
+    Action(
+        "pause schedule",
+        "/schedules/pause",
+        "pause_schedule",
+        partial(_settings.set_schedule_paused, paused=True),
+    ),
+    Action(
+        "resume schedule",
+        "/schedules/resume",
+        "resume_schedule",
+        partial(_settings.set_schedule_paused, paused=False),
+    ),
+    Action("run schedule", "/schedules/run", "run_schedule", _new_jobs.run, _new_jobs.ask_run),
+    Action(
+        "change selected jobs",
+        "/jobs/selected/{action}",
+        "change_jobs",
+        _changes.selected,
+        _changes.ask_selected,
+        release="0003",
+    ),
+    Action("copy job", "/jobs/{job_id}/copy", "enqueue", _new_jobs.copy, _new_jobs.ask_copy),
+    Action(
+        "cancel tree",
+        "/jobs/{job_id}/cancel-tree",
+        "change_jobs",
+        partial(_changes.tree, whole=True),
+        partial(_changes.ask_tree, whole=True),
+    ),
+    Action(
+        "cancel subtree",
+        "/jobs/{job_id}/cancel-subtree",
+        "change_jobs",
+        partial(_changes.tree, whole=False),
+        partial(_changes.ask_tree, whole=False),
+    ),
+    Action("change job", "/jobs/{job_id}/{action}", "change_jobs", _changes.one, _changes.ask_one),
+    Action(
+        "change matching jobs",
+        "/matching/{action}",
+        "change_jobs",
+        _changes.matching,
+        _changes.ask_matching,
+    ),
+    Action(
+        "redrive letters",
+        "/letters/redrive",
+        "redrive_queue",
+        _changes.letters,
+        _changes.ask_letters,
+    ),
+]
+"""Everything that changes the database. Only these routes accept POST. The first match applies."""
 
 ROUTES: list[Route | Mount] = [
     Route("/", _monitor.overview),
@@ -19,13 +85,7 @@ ROUTES: list[Route | Mount] = [
     Route("/jobs", _jobs.search),
     Route("/jobs/{job_id}", _jobs.job),
     Route("/dead", _jobs.dead),
-    _post("/queue/pause", partial(_monitor.set_queue_paused, paused=True)),
-    _post("/queue/resume", partial(_monitor.set_queue_paused, paused=False)),
-    _post("/schedules/pause", partial(_monitor.set_schedule_paused, paused=True)),
-    _post("/schedules/resume", partial(_monitor.set_schedule_paused, paused=False)),
-    _confirmed("/jobs/{job_id}/{action}", _changes.one),
-    _confirmed("/matching/{action}", _changes.matching),
-    _confirmed("/letters/redrive", _changes.letters),
+    *(action.route() for action in ACTIONS),
     Mount("/static", StaticFiles(packages=[("pgq_sql.web", "static")])),
 ]
 

@@ -52,17 +52,22 @@ def loopback_auth(request: Request) -> bool | Response:
     )
 
 
+def basic_credentials(request: Request) -> tuple[bytes, bytes]:
+    """Return the user name and the password of HTTP Basic authentication. They may be empty."""
+    scheme, _, encoded = request.headers.get("authorization", "").partition(" ")
+    try:
+        name, _, password = base64.b64decode(encoded).partition(b":")
+    except ValueError:
+        return b"", b""
+    return (name, password) if scheme.lower() == "basic" else (b"", b"")
+
+
 def password_auth(password: str) -> Auth:
     """Return a callback for HTTP Basic authentication with any user name."""
     expected = password.encode()
 
     def check(request: Request) -> bool | Response:
-        scheme, _, encoded = request.headers.get("authorization", "").partition(" ")
-        try:
-            given = base64.b64decode(encoded).partition(b":")[2]
-        except ValueError:
-            given = b""
-        if scheme.lower() == "basic" and secrets.compare_digest(given, expected):
+        if secrets.compare_digest(basic_credentials(request)[1], expected):
             return True
         challenge = {"WWW-Authenticate": 'Basic realm="pgq", charset="UTF-8"'}
         return PlainTextResponse("Enter any user name and the password.", 401, challenge)

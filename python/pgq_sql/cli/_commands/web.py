@@ -1,5 +1,6 @@
 """`pgq web`."""
 
+import logging
 from datetime import timedelta
 from typing import Annotated
 
@@ -9,6 +10,7 @@ from .._command import Invocation, command
 from .._connection import check_dsn
 from .._input.options import duration_option
 from .._operations.dashboard import HOST, PASSWORD, PORT, Port, listen, serve
+from .._operations.logs import configure_logging
 
 
 @command()
@@ -31,5 +33,7 @@ def web(
     options = {"schema": ctx.schema, "read_only": read_only, "hide_payloads": hide_payloads}
     if statement_timeout is not None:
         options["statement_timeout"] = statement_timeout
+    configure_logging("warning")
+    logging.getLogger("pgq_sql.web.actions").setLevel(logging.INFO)
     with listen(host, port) as listener:
         serve(listener, ctx.dsn, ctx.as_json, **options)

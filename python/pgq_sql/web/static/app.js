@@ -1,8 +1,10 @@
-// Themes, keyboard shortcuts and automatic refresh. The pages also work without this script.
+// Themes, keyboard shortcuts, row selection and automatic refresh.
+// The pages also work without this script.
 "use strict";
 
 const REFRESH_MS = 3000;
 const TIMEOUT_MS = 30000;
+const TEXT_INPUT = "input:not([type=checkbox])";
 const root = document.documentElement;
 const select = (selector) => document.querySelector(selector);
 
@@ -25,8 +27,36 @@ function update(node, fresh) {
   before.slice(after.length).forEach((child) => child.remove());
 }
 
+const checkboxes = (main) => [...main.querySelectorAll("[name=selected]")];
+const selectedIds = (main) => checkboxes(main).filter((box) => box.checked).map((box) => box.value);
+
+// Shows the number of selected rows, and enables the actions that apply to any of them.
+function showSelection(main, note = "") {
+  const form = main.querySelector("#selection");
+  if (!form) return;
+  const states = checkboxes(main).filter((box) => box.checked).map((box) => box.dataset.state);
+  for (const button of form.querySelectorAll("[data-states]")) {
+    button.disabled = !button.dataset.states.split(" ").some((state) => states.includes(state));
+  }
+  const all = form.querySelector("#select-all");
+  all.hidden = false;
+  all.textContent = states.length ? "Select none" : "Select all";
+  form.querySelector("#selected").textContent = states.length ? `${states.length} selected${note}` : "";
+}
+
+// Selects the same jobs in a fresh page. Returns false if that page lacks any of them.
+function copySelection(fresh) {
+  const ids = selectedIds(select("main"));
+  for (const box of checkboxes(fresh)) box.checked = ids.includes(box.value);
+  showSelection(fresh);
+  return selectedIds(fresh).length === ids.length;
+}
+
 // A row that moves is replaced. Returns the focus to its first link, never to one of its buttons.
 function updateMain(fresh) {
+  if (!copySelection(fresh)) {
+    return showSelection(select("main"), ". The list has changed; it refreshes when you select none.");
+  }
   const link = document.activeElement.closest("tr")?.querySelector("a");
   update(select("main"), fresh);
   if (link && document.activeElement === document.body) {
@@ -78,7 +108,7 @@ let previousKey;
 
 addEventListener("keydown", (event) => {
   if (event.key === "Escape") event.target.blur();
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input")) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches(TEXT_INPUT)) return;
   const shortcut = previousKey === "g" ? goTo : shortcuts[event.key];
   previousKey = event.key;
   if (shortcut) {
@@ -86,6 +116,18 @@ addEventListener("keydown", (event) => {
     shortcut(event.key);
   }
 });
+
+addEventListener("click", ({ target }) => {
+  const main = select("main");
+  if (target.id === "select-all") {
+    const checked = !selectedIds(main).length;
+    for (const box of checkboxes(main)) box.checked = checked;
+  }
+  if (target.matches("#select-all, [name=selected]")) showSelection(main);
+});
+
+// The browser restores the checkboxes of a page that the user returns to before this event.
+addEventListener("pageshow", () => showSelection(select("main")));
 
 addEventListener("formdata", ({ formData }) => {
   for (const [name, value] of [...formData]) if (value === "") formData.delete(name);

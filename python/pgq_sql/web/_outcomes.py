@@ -1,0 +1,77 @@
+"""What an action did, and how a redirect carries that to the next page."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import get_args
+
+from ..words import State
+from ._format import jobs
+
+Outcome = tuple[str, int | None]
+"""A key of `_MESSAGES`, and the id of the job if there is one."""
+
+_NAMED = 10
+"""The number of jobs that a message names."""
+
+_CHANGED = ("promoted", "suspended", "resumed", "redriven", "cancelled", "discarded")
+_REASONS = {
+    **{state: f"currently {state}" for state in get_args(State) if state not in _CHANGED},
+    "done": "already done",
+    "already suspended": "already suspended",
+    "already cancelled": "already cancelled",
+    "has children": "its unfinished children must be cancelled with it",
+    "parent ended": "the parent has ended",
+    "queue dropped": "the queue was dropped",
+    "skipped": "no longer matching",
+    "unconfirmed": "not part of the confirmation",
+    "gone": "already ended",
+}
+_MESSAGES = {
+    **{outcome: f"{{jobs}} {outcome}." for outcome in _CHANGED},
+    **{outcome: f"{{jobs}} unchanged: {reason}{{ids}}." for outcome, reason in _REASONS.items()},
+    "inserted": "{jobs} enqueued{ids}.",
+    "existing": "No job enqueued: the dedup key or the queue's policy allows no second job{ids}.",
+    "overlap": "No job enqueued: the previous job of the schedule is unfinished{ids}.",
+    "limits changed": "The limits were changed.",
+    "no change": "Nothing was changed.",
+}
+
+
+@dataclass(frozen=True)
+class Result:
+    """An applied action: its object as the log names it, its outcomes, and the page to show."""
+
+    subject: Mapping[str, object]
+    outcomes: Sequence[Outcome]
+    path: str
+    parameters: Mapping[str, object] = field(default_factory=dict)
+
+
+def unchanged_in(state: str) -> str:
+    """Return the outcome for a job whose state does not allow an action."""
+    return f"already {state}" if state in _CHANGED else state
+
+
+def summaries(outcomes: Iterable[Outcome], named: int = _NAMED) -> list[str]:
+    """Return a text such as "2 running #4 #7" for each outcome."""
+    groups: dict[str, list[int | None]] = defaultdict(list)
+    for outcome, job_id in outcomes:
+        groups[outcome].append(job_id)
+    return [
+        f"{len(ids)} {outcome}" + "".join(f" #{one}" for one in ids[:named] if one is not None)
+        for outcome, ids in groups.items()
+    ]
+
+
+def messages(texts: Iterable[str]) -> Iterator[str]:
+    """Turn summaries into sentences. Ignore other text, so that a link cannot supply a message."""
+    for text in texts:
+        found = re.fullmatch(r"([0-9]{1,9}) ([a-z ]+)((?: #[0-9]{1,19})*)", text)
+        if found and found[2] in _MESSAGES:
+            count, ids = int(found[1]), found[3].split()
+            named = f" ({', '.join(ids)}{', …' if count > len(ids) else ''})" if ids else ""
+            yield _MESSAGES[found[2]].format(jobs=jobs(count), ids=named)
