@@ -232,6 +232,14 @@ class JobLink:
 
 
 @dataclass(frozen=True, slots=True)
+class ScheduleRun:
+    """The result of `run_schedule`. Unless a job was inserted, `job_id` is the job in the way."""
+
+    job_id: int
+    outcome: str
+
+
+@dataclass(frozen=True, slots=True)
 class DeclaredSchedule:
     """What `declare_schedules` did with one schedule."""
 

@@ -79,6 +79,7 @@ _CUSTOM: dict[str, Route] = {
     "enqueue_outbox": Rejected("Call it in the application's database."),
     "export_jobs": One("_route_export(queues)"),
     "redrive_queue": One("_route_queue(dead_letter_queue)"),
+    "run_schedule": One("(_schedule_shards(name))[1]"),
     "next_runs": One("_route_any()"),
     "blocked_groups": Merge('order by r.queue collate "C", r.group_key collate "C", r.job_id'),
     "count_dead_by_error": Merge("order by r.count desc, r.job_id desc", queue="queue"),

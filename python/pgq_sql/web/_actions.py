@@ -61,7 +61,7 @@ def outcomes_of(rows: Iterable[Row]) -> list[Outcome]:
 
 
 def only(name: str, job_id: int) -> dict[str, object]:
-    """Return arguments of `change_jobs` that select one job. Release 0002 has no key `ids`."""
+    """Return arguments of `change_jobs` that start from one job. Release 0002 lacks `ids`."""
     job_filter = json.dumps({"state": JOB_ACTIONS[name].states})
     return {"action": name, "filter": job_filter, "cursor": f"{job_id - 1}:{job_id}", "n": 1}
 
@@ -70,6 +70,10 @@ def preview(request: Request, name: str, job: Row) -> list[Outcome]:
     """Return the outcomes that an action on one job would have."""
     if job["state"] not in JOB_ACTIONS[name].states:
         return [(unchanged_in(job["state"]), job["job_id"])]
+    if name == "cancel":  # change_jobs would include the descendants, because they match too.
+        counts = client_of(request).child_counts([job["job_id"]])
+        has_children = any(row.unfinished for row in counts)
+        return [("has children" if has_children else "cancelled", job["job_id"])]
     values = only(name, job["job_id"]) | {"dry_run": True, "cascade": False}
     return outcomes_of(select(request, CHANGE_COLUMNS, CHANGE, None, **values))
 
@@ -91,18 +95,13 @@ def offered_for_rows(request: Request, jobs: Iterable[Row]) -> dict[str, JobActi
 
 
 def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
-    """Return the last path segment, the label and whether to confirm, for each possible action."""
+    """Map the path segment of each possible action to its label and whether it asks first."""
     found, allowed = {}, request.state.allowed
     has_children = False
-    if "cancel tree" in allowed and job["state"] in LIVE:
-        counts = client_of(request).child_counts([job["job_id"]])
-        has_children = any(row.unfinished for row in counts)
     for name, action in offered(request, [job["state"]]).items():
-        if name == "cancel":  # Its dry run would read all descendants at each refresh.
-            count = int(not has_children)
-        else:
-            count = sum(outcome == action.success for outcome, _ in preview(request, name, job))
-        if count:
+        outcomes = [outcome for outcome, _ in preview(request, name, job)]
+        has_children |= "has children" in outcomes
+        if count := outcomes.count(action.success):
             found[name] = (name, bool(action.warning) or count > 1)
     if has_children and job["parent_id"]:
         found["cancel-subtree"] = ("cancel with descendants", True)

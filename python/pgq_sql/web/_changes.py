@@ -86,7 +86,10 @@ def one(request: Request) -> Result:
     if job["state"] not in JOB_ACTIONS[name].states:
         return _result_for(job, preview(request, name, job))
     values = only(name, job["job_id"])
-    if confirmed_ids(request):
+    outcomes: list[Outcome]
+    if name == "cancel":
+        outcomes = [(client_of(request).cancel(job["job_id"]), job["job_id"])]
+    elif confirmed_ids(request):
         outcomes = _change_confirmed(request, **values)
     else:
         outcomes = outcomes_of(_change(request, None, False, **values))

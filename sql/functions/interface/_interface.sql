@@ -29,6 +29,7 @@ as $$
       ('unschedule', 'function', '{admin}', '0001', 'custom'),
       ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
       ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
       ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
       ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
       ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),

@@ -2,8 +2,7 @@
 --
 -- Locks:  the schedule's row, which the caller already holds; as enqueue.
 -- Raises: as enqueue.
--- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`. The tick is
---         passed as run_at because the job may be enqueued slightly early.
+-- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`.
 --         If overlap, the dedup key or the queue's policy blocks one tick, it blocks all due ticks,
 --         so they are skipped together.
 create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
@@ -20,8 +19,6 @@ declare
   due schedule := locked;
   blocked boolean := due.overlap = 'skip'
     and exists (select from job j where j.id = due.last_job_id);
-  job_options constant jsonb := (
-    select o.options from schedule_option o where o.schedule = due.name);
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;
@@ -38,14 +35,7 @@ begin
       following := _next_tick(due.times, due.every, due.timezone, tick);
     end if;
     if not blocked then
-      result := enqueue(
-        due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-        visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-        retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-        retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-        retry_jitter => due.retry_jitter, group_key => due.group_key,
-        dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
-        options => job_options);
+      result := _enqueue_tick(due, tick);
     end if;
     if blocked or result.outcome = 'existing' then
       due.last_skip_at := tick;

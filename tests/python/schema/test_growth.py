@@ -103,6 +103,7 @@ CALLS = {
     "declare_schedules": """declare_schedules('app',
         array['{{"name": "new", "queue": "q", "every": "1 h"}}'::jsonb])""",
     "unschedule": "unschedule('s')",
+    "run_schedule": "run_schedule('s')",
     "pause_schedule": "pause_schedule('s')",
     "resume_schedule": "resume_schedule('s')",
     "next_runs": "next_runs('0 * * * *')",

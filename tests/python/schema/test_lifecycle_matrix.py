@@ -12,7 +12,8 @@ from support.cluster import new_shard
 
 # The other volatile public functions, except those that an observer may call.
 OTHER_FUNCTIONS = {
-    "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox",
+    "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox"
+    " run_schedule",
     "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
     "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
     "change no job": "alter_queue pause_queue resume_queue subscribe unsubscribe schedule"

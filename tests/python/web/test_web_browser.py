@@ -5,6 +5,9 @@ from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import expect
+from psycopg.conninfo import conninfo_to_dict
+
+from support.web import checked_page
 
 MARKUP = "\"'></pre></title><i id=injected>{{ 7 * 7 }}&amp;"
 NUMBERS = "[9007199254740993, 0.10000000000000000000010, 0.00000001]"
@@ -112,3 +115,63 @@ def test_the_banner_shows_only_while_the_database_is_unreachable(page, serve, pr
     proxy.accept()
     refresh_until(page, "table")
     expect(page.locator("#banner")).to_be_hidden()
+
+
+def test_a_refresh_keeps_the_selection(page, url, client):
+    client.enqueue_many("q", [1, 2, 3])
+    page.goto(f"{url}/jobs?state=ready")
+    expect(page.get_by_text("Cancel selected")).to_be_disabled()
+    page.click("text=Select all")
+    page.get_by_label("Select job 2").uncheck()
+    client.cancel(2)
+    client.enqueue("q", 4)
+    refresh_until(page, "#job-4")
+    client.suspend(1)
+    refresh_until(page, "#selected:has-text('2 selected. The list has changed')")
+    page.click("text=Cancel selected")
+    page.click("button:text('Cancel 2 jobs')")
+    expect(page.locator("#outcomes")).to_have_text("2 jobs cancelled.")
+    assert [job.job_id for job in client.find_jobs({})] == [4]
+
+
+NEW_ACTIONS = {
+    "selection": ("/jobs", "Suspend selected…", "Suspend 1 job", "1 job suspended."),
+    "limits": ("/queue?name=q", "Change limits…", "Save limits", "The limits were changed."),
+    "schedule": ("/schedules", "Run now…", "Run now", "1 job enqueued (#3)."),
+    "copy": ("/jobs/2", "Enqueue a copy…", "Enqueue a copy", "1 job enqueued (#4)."),
+    "tree": ("/jobs/2", "Cancel tree…", "Cancel 2 jobs", "2 jobs cancelled."),
+}
+
+
+def test_actions_need_permission_and_a_token_but_no_script(browser, serve, client, role):
+    client.enqueue("q", parent_id=client.enqueue("q").job_id)
+    client.schedule("s", "q", cron="0 0 29 2 *")
+    dsn = role()
+    client.grant_access(conninfo_to_dict(dsn)["user"], "observer")
+    admin, observer = serve(), serve(dsn=dsn)
+    with checked_page(browser, java_script_enabled=False) as page:
+
+        def confirm(name, button):
+            if name == "limits":
+                page.get_by_label("Max running").fill("4")
+            with page.expect_navigation() as navigation:
+                page.get_by_role("button", name=button).click()
+            return navigation.value.status
+
+        for name, (path, offer, button, message) in NEW_ACTIONS.items():
+            page.goto(observer + path)
+            assert page.get_by_text(offer).count() == 0, name
+            page.goto(admin + path)
+            if name == "selection":
+                page.get_by_label("Select job 2").check()
+            with page.expect_navigation():
+                page.get_by_text(offer).click()
+            question = page.url
+            page.context.clear_cookies()
+            assert confirm(name, button) == 403, name
+            assert "CSRF token" in page.inner_text("main"), name
+            assert page.goto(question.replace(admin, observer)).status == 403, name
+            page.goto(question)
+            assert confirm(name, button) == 200, name
+            assert page.inner_text("#outcomes") == message
+            print(f"{name}: observer 403, no token 403, admin: {message}")

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._job_options import plain_schedule, sql_arguments
-from ...models import DeclaredSchedule
+from ...models import DeclaredSchedule, ScheduleRun
 from ...words import Backoff, Misfire, Overlap
 from .base import BaseClient
 
@@ -95,6 +95,14 @@ class Scheduling(BaseClient):
         """Resume a schedule at its next tick. Return False if it was not paused."""
         changed: bool = await self._value(conn, "resume_schedule", name=name)
         return changed
+
+    async def run_schedule(self, name: str, *, conn: AsyncJoinable | None = None) -> ScheduleRun:
+        """Enqueue a schedule's job now, even if the schedule is paused. Keep its next tick.
+
+        The outcome is "inserted", "existing" or "overlap". Requires schema release 0003.
+        """
+        (row,) = await self._rows(conn, "run_schedule", name=name)
+        return ScheduleRun(*row)
 
     async def next_runs(
         self,

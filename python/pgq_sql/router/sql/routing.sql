@@ -207,3 +207,30 @@ begin
   end if;
 end
 $$;
+
+-- _schedule_shards: returns the shards that have a schedule. Workers declare schedules on their own
+-- shards, so it searches every shard for the name.
+create or replace function _schedule_shards(name text)
+returns integer[]
+language plpgsql
+set search_path from current
+as $$
+declare
+  target integer;
+  holders integer[];
+  down integer;
+begin
+  perform pg_advisory_xact_lock_shared(_move_lock_key());
+  for target in select s.number from _targets(null) s loop
+    begin
+      if exists (select from _on_schedules(target, false) s where s.name = $1) then
+        holders := holders || target;
+      end if;
+    exception when connection_failure then
+      down := target;
+    end;
+  end loop;
+  -- If no shard has the name, the result or the error comes from a shard that may have it.
+  return coalesce(holders, array[coalesce(down, 0)]);
+end
+$$;
