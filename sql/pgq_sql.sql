@@ -2697,6 +2697,7 @@ as $$
       ('unschedule', 'function', '{admin}', '0001', 'custom'),
       ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
       ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
       ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
       ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
       ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
@@ -12552,6 +12553,43 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
+-- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
+--
+-- Locks:  as enqueue.
+-- Raises: as enqueue.
+-- Notes:  The tick is passed as run_at because the job may be enqueued slightly early.
+create or replace function _enqueue_tick(
+  due schedule,
+  tick timestamptz,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  job_options constant jsonb := (
+    select o.options from schedule_option o where o.schedule = due.name);
+begin
+  select e.job_id, e.outcome into job_id, outcome
+  from enqueue(
+    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
+    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
+    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
+    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
+    retry_jitter => due.retry_jitter, group_key => due.group_key,
+    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
+    options => job_options) e;
+end
+$$;
+
+comment on function _enqueue_tick is 'Private: enqueues the job of a schedule for one tick, and returns the result of enqueue.';
+
 -- _find_schedule: locks and returns the schedule with the given name.
 --
 -- Locks:  its row; waits for a tick in progress.
@@ -12671,8 +12709,7 @@ comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for d
 --
 -- Locks:  the schedule's row, which the caller already holds; as enqueue.
 -- Raises: as enqueue.
--- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`. The tick is
---         passed as run_at because the job may be enqueued slightly early.
+-- Notes:  If several ticks are due, only the latest runs, unless misfire is `all`.
 --         If overlap, the dedup key or the queue's policy blocks one tick, it blocks all due ticks,
 --         so they are skipped together.
 create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
@@ -12689,8 +12726,6 @@ declare
   due schedule := locked;
   blocked boolean := due.overlap = 'skip'
     and exists (select from job j where j.id = due.last_job_id);
-  job_options constant jsonb := (
-    select o.options from schedule_option o where o.schedule = due.name);
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;
@@ -12707,14 +12742,7 @@ begin
       following := _next_tick(due.times, due.every, due.timezone, tick);
     end if;
     if not blocked then
-      result := enqueue(
-        due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
-        visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
-        retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
-        retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
-        retry_jitter => due.retry_jitter, group_key => due.group_key,
-        dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
-        options => job_options);
+      result := _enqueue_tick(due, tick);
     end if;
     if blocked or result.outcome = 'existing' then
       due.last_skip_at := tick;
@@ -13258,6 +13286,48 @@ $$;
 comment on function resume_schedule is
   'Resumes a paused schedule at its next tick. Returns false if the schedule was not paused. '
   'Errors: 22023.';
+
+-- run_schedule: enqueues the job of a schedule now, between its ticks.
+--
+-- Locks:  as _find_schedule and enqueue.
+-- Raises: 22023 no such schedule; as enqueue.
+-- Notes:  last_run_at never decreases, because a tick can fire slightly early and later calls count
+--         the next tick from it.
+create or replace function run_schedule(name text, out job_id bigint, out outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target schedule;
+  tick timestamptz;
+begin
+  perform _check_caller('run_schedule');
+  target := _find_schedule(name);
+  if target.overlap = 'skip' and exists (select from job j where j.id = target.last_job_id) then
+    job_id := target.last_job_id;
+    outcome := 'overlap';
+    return;
+  end if;
+  tick := _now();
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_tick(target, tick) e;
+  if outcome <> 'existing' then
+    update schedule s set last_run_at = greatest(s.last_run_at, tick), last_job_id = job_id
+    where s.name = target.name;
+  end if;
+end
+$$;
+
+comment on function run_schedule is
+  'Enqueues the job of a schedule now, even if the schedule is paused. The next tick does not '
+  'move. Returns job_id and the outcome of enqueue, or the previous job and ''overlap'' if overlap '
+  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
+  'JQ001, JQ007, 22023.';
 
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --

@@ -226,6 +226,7 @@ FUNCTIONS = {
         "longest")),
     "revoke_access": Function("0001", "custom", {"role": "name", "capability": "text"}, ("role",
         "capability"), ()),
+    "run_schedule": Function("0003", "custom", {"name": "text"}, ("name",), ("job_id", "outcome")),
     "schedule": Function("0001", "custom", {"name": "text", "queue": "text", "cron": "text",
         "every": "interval", "payload": "jsonb", "timezone": "text", "misfire": "text",
         "misfire_window": "interval", "overlap": "text", "priority": "integer",

@@ -1954,6 +1954,38 @@ $$;
 
 comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
 
+create or replace function _enqueue_tick(
+  due schedule,
+  tick timestamptz,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  job_options constant jsonb := (
+    select o.options from schedule_option o where o.schedule = due.name);
+begin
+  select e.job_id, e.outcome into job_id, outcome
+  from enqueue(
+    due.queue, due.payload, due.priority, run_at => tick, max_attempts => due.max_attempts,
+    visibility_timeout => due.visibility_timeout, expires_in => due.expires_in,
+    retry_backoff => due.retry_backoff, retry_factor => due.retry_factor,
+    retry_delay => due.retry_delay, retry_max_delay => due.retry_max_delay,
+    retry_jitter => due.retry_jitter, group_key => due.group_key,
+    dedup_key => due.dedup_key, headers => _tick_headers(due.headers, due.name, tick),
+    options => job_options) e;
+end
+$$;
+
+comment on function _enqueue_tick is 'Private: enqueues the job of a schedule for one tick, and returns the result of enqueue.';
+
 create or replace function _error_pattern(error text)
 returns text
 language sql
@@ -2823,6 +2855,57 @@ end
 $$;
 
 comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
+
+create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due schedule := locked;
+  blocked boolean := due.overlap = 'skip'
+    and exists (select from job j where j.id = due.last_job_id);
+  tick timestamptz := due.tick_at;
+  following timestamptz;
+  result record;
+  enqueued bigint := 0::bigint;
+begin
+  if tick < until - due.misfire_window then
+    tick := _next_tick(
+      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
+  end if;
+  while tick <= until and enqueued < n loop
+    following := _next_tick(due.times, due.every, due.timezone, tick);
+    if following <= until and (due.misfire <> 'all' or blocked) then
+      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
+      following := _next_tick(due.times, due.every, due.timezone, tick);
+    end if;
+    if not blocked then
+      result := _enqueue_tick(due, tick);
+    end if;
+    if blocked or result.outcome = 'existing' then
+      due.last_skip_at := tick;
+      blocked := true;
+    else
+      due.last_run_at := tick;
+      due.last_job_id := result.job_id;
+      enqueued := enqueued + 1;
+      blocked := due.overlap = 'skip';
+    end if;
+    tick := following;
+  end loop;
+  update schedule s
+  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
+  where s.name = due.name;
+  return enqueued;
+end
+$$;
 
 create or replace function _first_in_groups(
   target queue,
@@ -3762,6 +3845,7 @@ as $$
       ('unschedule', 'function', '{admin}', '0001', 'custom'),
       ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
       ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
       ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
       ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
       ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
@@ -10721,6 +10805,42 @@ comment on function retry_window is
   'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
   'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
   'JQ001, 22023.';
+
+create or replace function run_schedule(name text, out job_id bigint, out outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target schedule;
+  tick timestamptz;
+begin
+  perform _check_caller('run_schedule');
+  target := _find_schedule(name);
+  if target.overlap = 'skip' and exists (select from job j where j.id = target.last_job_id) then
+    job_id := target.last_job_id;
+    outcome := 'overlap';
+    return;
+  end if;
+  tick := _now();
+  select e.job_id, e.outcome into job_id, outcome from _enqueue_tick(target, tick) e;
+  if outcome <> 'existing' then
+    update schedule s set last_run_at = greatest(s.last_run_at, tick), last_job_id = job_id
+    where s.name = target.name;
+  end if;
+end
+$$;
+
+comment on function run_schedule is
+  'Enqueues the job of a schedule now, even if the schedule is paused. The next tick does not '
+  'move. Returns job_id and the outcome of enqueue, or the previous job and ''overlap'' if overlap '
+  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
+  'JQ001, JQ007, 22023.';
 
 create or replace function schema_version()
 returns text

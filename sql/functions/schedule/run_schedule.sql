@@ -37,5 +37,5 @@ $$;
 comment on function run_schedule is
   'Enqueues the job of a schedule now, even if the schedule is paused. The next tick does not '
   'move. Returns job_id and the outcome of enqueue, or the previous job and ''overlap'' if overlap '
-  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: JQ001, '
-  'JQ007, 22023.';
+  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
+  'JQ001, JQ007, 22023.';

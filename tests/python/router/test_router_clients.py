@@ -73,6 +73,22 @@ def test_dashboard_changes_only_confirmed_jobs(web, client):
     assert [job.job_id for job in client.find_jobs({"state": "ready"})] == later
 
 
+def test_dashboard_actions_reach_every_shard(web, client):
+    ids = [client.enqueue(queue).job_id for queue in ("q0", "q2", "q2")]
+    page = web.get("/jobs/selected/suspend", params={"selected": ids[:2]})
+    assert "2 jobs suspended." in submit(web, page, "Suspend 2 jobs").text
+    assert "1 job enqueued" in submit(web, web.get(f"/jobs/{ids[2]}/copy"), "Enqueue a copy").text
+    client.enqueue("q2", parent_id=ids[2])
+    page = web.get(f"/jobs/{ids[2]}/cancel-tree")
+    assert "2 jobs cancelled." in submit(web, page, "Cancel 2 jobs").text
+    client.schedule("by hand", "q2", cron="0 0 29 2 *")
+    result = submit(web, web.get("/schedules/run?name=by hand"), "Run now")
+    client.unschedule("by hand")
+    assert "1 job enqueued" in result.text
+    form = {"csrf_token": web.cookies["pgq_csrf"], "old_max_running": "1"}
+    assert "Nothing was changed" in web.post("/queue/limits?name=q2", data=form).text
+
+
 @pytest.mark.parametrize("driver", DRIVERS)
 def test_conn_is_rejected_before_the_call(cluster, client, driver):
     with KINDS[driver](cluster.dsn) as app:
