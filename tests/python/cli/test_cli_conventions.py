@@ -4,11 +4,13 @@ import json
 import socket
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 import typer
 
-from pgq_sql.cli import _queue_names
+from pgq_sql.cli import _app, _queue_names
+from pgq_sql.cli._host import Host
 from support.cli import COMMAND, UNREACHABLE, assert_usage_error, pgq, pgq_json
 
 
@@ -176,3 +178,12 @@ def test_a_line_that_does_not_fit_in_memory_is_named():
     result = subprocess.run(command, input=text, capture_output=True, text=True)
     assert result.returncode == 2
     assert "line 2: out of memory: the JSON value of 15,000,003 characters" in result.stderr
+
+
+@pytest.mark.parametrize("option", ["--dsn", "--schema"])
+def test_a_host_rejects_connection_options_before_the_command(option, capsys):
+    host = Mock(Host)
+    host.name = "manage.py pgq"
+    with pytest.raises(SystemExit, match="2"):
+        _app.run([option, "other", "stats"], host)
+    assert f"{option} cannot be used with manage.py pgq" in capsys.readouterr().err

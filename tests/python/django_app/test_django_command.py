@@ -56,7 +56,6 @@ def test_call_command(tmp_path, empty_database):
         assert "é" in pgq("export")
         assert "manage.py migrate" in failure(1, "enqueue", "unknown", "1")
         assert "See manage.py pgq stats --help" in failure(2, "stats", "--dsn=dbname=other")
-        assert "--dsn cannot be used" in failure(2, "--", "--dsn=dbname=other", "stats")
         assert "--schema cannot be used" in failure(2, "schedules", "list", "--schema=other")
         text = pgq("stats", "--help")
         assert "manage.py pgq stats" in text and "--dsn" not in text
