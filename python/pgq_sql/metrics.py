@@ -8,15 +8,16 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import psycopg
 from prometheus_client import Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from . import AsyncWorker, Client, PgqError, QueueState, Shard, Worker
+from . import AsyncWorker, Client, LetterCount, PgqError, QueueState, Shard, Worker
 from .client._views import all_stats
+from .errors import VersionMismatch
 from .worker._internal import HandlerT, Outage, Work, jobs_of, wrap_handler
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
@@ -46,18 +47,22 @@ class QueueMetrics(Collector):
 
     def describe(self) -> list[Metric]:
         """Describe the metrics without a query, so that registration works during an outage."""
-        return [_up(0), *_gauges([]), _shards_up([])]
+        return [_up(0), *_gauges([]), *_dead_letters([]), _shards_up([])]
 
     def collect(self) -> list[Metric]:
         """Query the database and return the current values."""
+        letters: list[LetterCount] = []
         try:
             states = all_stats(self._client)
+            with suppress(VersionMismatch):  # Release 0001 cannot count dead letters.
+                letters = self._client.count_dead_letters()
             shards = self._client.list_shards()
         except (psycopg.Error, PgqError) as error:
             self._outage.failed("metrics", error)
             return [_up(0)]
         self._outage.recovered("metrics")
-        return [_up(1), *_gauges(states), *([_shards_up(shards)] if shards else [])]
+        gauges = [*_gauges(states), *_dead_letters(letters)]
+        return [_up(1), *gauges, *([_shards_up(shards)] if shards else [])]
 
 
 class WorkerMetrics(Collector):
@@ -100,6 +105,20 @@ def _shards_up(shards: list[Shard]) -> GaugeMetricFamily:
     for shard in shards:
         up.add_metric([str(shard.shard)], shard.reachable)
     return up
+
+
+def _dead_letters(counts: list[LetterCount]) -> list[GaugeMetricFamily]:
+    labels = ["queue", "dead_letter_queue"]
+    letters = GaugeMetricFamily(
+        "pgq_dead_letters", "Jobs of the queue that are in its dead-letter queue.", labels=labels
+    )
+    exact = GaugeMetricFamily(
+        "pgq_dead_letters_exact", "0 if pgq_dead_letters is only a lower bound.", labels=labels
+    )
+    for one in counts:
+        letters.add_metric([one.origin, one.dead_letter_queue], one.count)
+        exact.add_metric([one.origin, one.dead_letter_queue], one.exact)
+    return [letters, exact]
 
 
 def _gauges(states: list[QueueState]) -> list[GaugeMetricFamily]:

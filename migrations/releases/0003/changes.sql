@@ -1395,7 +1395,7 @@ begin
     from queue v;
   else
     target := _find_queue(filter ->> 'queue');
-    origin_ids := array[target.id];
+    origin_ids := _queue_ids(target.name);
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];
@@ -10391,6 +10391,105 @@ comment on function publish is
   'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
   'the topic has subscribers on another shard and the call does not come from a router. '
   'Errors: as enqueue, JQ004, 22023.';
+
+create or replace function queue_stats(queue text, bound integer default 10000)
+returns queue_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue_stats.queue);
+  clock constant timestamptz := _now();
+  lane bigint;
+  tail timestamptz;
+  counts record;
+  oldest timestamptz;
+  stats queue_state;
+begin
+  perform _check_bound(bound);
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
+  for lane, tail in
+    select l.id, m.tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+  loop
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
+      min(x.since) filter (where x.free) as oldest
+    into counts
+    from (
+      select coalesce(j.lease_until, j.run_at) as since,
+        j.lease_until is null or j.lease_until <= clock as free
+      from job j
+      where j.lane_id = lane
+        and j.lane_id > 0
+        and j.run_at between coalesce(tail, '-infinity') and clock
+      order by j.run_at, j.id
+      limit bound
+    ) x;
+    stats.ready := stats.ready + counts.ready;
+    stats.running := stats.running + counts.total - counts.ready;
+    oldest := least(oldest, counts.oldest);
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total into counts
+    from (
+      select from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+      limit bound
+    ) x;
+    stats.scheduled := stats.scheduled + counts.total;
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
+    from (
+      select j.turn from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
+      limit bound
+    ) x;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
+  end loop;
+
+  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
+  into stats.dead, stats.dead_last_minute
+  from (
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x;
+  if target.keep_done is not null then
+    select count(*) into stats.done_last_minute
+    from (
+      select from (table done_job union all table done_job_legacy) d
+      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
+      limit bound
+    ) x;
+  end if;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
+end
+$$;
 
 create or replace function redrive(
   dead_ids bigint[] default null,

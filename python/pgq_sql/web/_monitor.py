@@ -14,7 +14,7 @@ from .._db._statements import LONGEST_MS
 from .._retry_window import format_window
 from .._sql_interface import FUNCTIONS
 from ..errors import VersionMismatch
-from ..models import QueueState
+from ..models import LetterCount, QueueState
 from ..words import Severity
 from ._charts import activity
 from ._queries import (
@@ -55,7 +55,17 @@ def _queue_page(request: Request, size: int, after: str = "", search: str = "") 
     columns = FUNCTIONS["queue_stats"].columns
     rows = select(request, columns, _QUEUES, after=after, search=search, n=size + 1, bound=BOUND)
     rows, following = page_by_key(rows, "queue", size)
-    return {"queues": [QueueState(**row) for row in rows], "next": following, "search": search}
+    return {
+        "queues": [QueueState(**row) for row in rows],
+        "letters": _dead_letters(request),
+        "next": following,
+        "search": search,
+    }
+
+
+def _dead_letters(request: Request, queue: str | None = None) -> dict[str, LetterCount]:
+    """Count the dead letters of each queue that has a dead-letter queue."""
+    return {one.origin: one for one in client_of(request).count_dead_letters(queue, bound=BOUND)}
 
 
 def _schedule_error(request: Request, error: str) -> str:
@@ -97,7 +107,14 @@ def queue(request: Request) -> Response:
             settings["keep_dead"] = timedelta.max
     for row in select(request, ["name", "value"], "{schema}.queue_options" + where, name=name):
         settings[row["name"]] = row["value"]
-    return render(request, "queue", queue=stats, settings=settings, **activity(request, name))
+    return render(
+        request,
+        "queue",
+        queue=stats,
+        settings=settings,
+        letters=_dead_letters(request, name).get(name),
+        **activity(request, name),
+    )
 
 
 def schedules(request: Request) -> Response:

@@ -37,7 +37,7 @@ begin
     from queue v;
   else
     target := _find_queue(filter ->> 'queue');
-    origin_ids := array[target.id];
+    origin_ids := _queue_ids(target.name);
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];

@@ -4,7 +4,8 @@
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
 -- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
 --         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
---         unless more than that are running.
+--         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
+--         dropped queues that had the same name.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -83,8 +84,12 @@ begin
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
   into stats.dead, stats.dead_last_minute
   from (
-    select d.dead_at from dead_job d
-    where d.queue_id = target.id order by d.dead_at desc limit bound
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
   ) x;
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute

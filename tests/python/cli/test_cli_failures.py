@@ -43,7 +43,7 @@ def test_commands_point_to_dead_letters(database, client):
     client.create_queue("mails", dead_letter_queue="dlq")
     kill(client, "no user 1", "no user 22")
     for command in ("stats", "top"):
-        assert re.search(r"mails( +0){5} +2 .* 2 dead in dlq", pgq(database, command).out)
+        assert re.search(r"mails( +0){6} .* 2 dead letters in dlq", pgq(database, command).out)
     (stats,) = pgq_json(database, "stats", "mails")
     assert (stats["dead"], stats["dead_letters"]["count"]) == (0, 2)
     assert "2 dead in the dead-letter queue dlq" in pgq(database, "dead", "mails").err

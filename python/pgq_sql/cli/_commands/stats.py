@@ -71,7 +71,7 @@ def _row(item: Stats) -> list[object]:
         item.waiting,
         item.suspended,
         item.running,
-        _dead(item),
+        item.dead,
         _whole_seconds(item.oldest_ready),
         UNKNOWN if item.done_last_minute is None else item.done_last_minute,
         item.dead_last_minute,
@@ -79,14 +79,11 @@ def _row(item: Stats) -> list[object]:
     ]
 
 
-def _dead(item: Stats) -> int:
-    return item.dead + (item.dead_letters.count if item.dead_letters else 0)
-
-
 def _note(paused: bool, exact: bool, letters: LetterCount | None = None) -> str:
     notes = ["paused"] * paused + ["at least"] * (not exact)
     if letters and (letters.count or not letters.exact):
-        notes.append(f"{format_count(letters)} dead in {letters.dead_letter_queue}")
+        noun = "dead letter" if letters.exact and letters.count == 1 else "dead letters"
+        notes.append(f"{format_count(letters)} {noun} in {letters.dead_letter_queue}")
     return ", ".join(notes)
 
 
@@ -147,7 +144,7 @@ def _rows_with_total(found: Sequence[Stats]) -> list[list[object]]:
         sum(item.waiting for item in found),
         sum(item.suspended for item in found),
         sum(item.running for item in found),
-        sum(map(_dead, found)),
+        sum(item.dead for item in found),
         _whole_seconds(max(ages, default=None)),
         sum(done) if done else UNKNOWN,
         sum(item.dead_last_minute for item in found),
