@@ -46,7 +46,7 @@ EXTRA_BOUNDS = {
     "enqueue with depends_on": {"lane_id": ("(id = ",)},
     "redrive of a child": {"lane_id": ("(id = ",)},
     "list_jobs": {
-        **dict.fromkeys(("job_pkey", "dead_job_pkey", "done_job_pkey"), ("(id > ",)),
+        **dict.fromkeys(("job_pkey", "dead_job_pkey", "done_job_pkey"), ("(id ",)),
         **dict.fromkeys(("dead_job_dead_at", "done_job_queue_id_done_at_idx"), ("(queue_id = ",)),
         # The search for the next lane has no other bound, and reads one row.
         "job_claim": (),
@@ -356,6 +356,7 @@ def inspection_calls(session):
             "pgq_sql.list_jobs('q', 'ready', n => 100)",
             "pgq_sql.list_jobs(state => 'dead', n => 10)",
             "pgq_sql.list_jobs('kept', 'done', n => 10)",
+            """pgq_sql.find_jobs('{"order": "descending"}', n => 10)""",
         ),
         "queue_stats": all_of(
             "pgq_sql.queue_stats('q', 100)",
