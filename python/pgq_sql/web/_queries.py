@@ -28,7 +28,8 @@ def client_of(request: Request) -> Client:
 
 def has_release(request: Request, release: str) -> bool:
     """Return whether the schema is at this release or a later one."""
-    return client_of(request).schema_version() >= release
+    installed: str = request.state.access.release
+    return installed >= release
 
 
 def select(

@@ -10,6 +10,8 @@ from starlette.authentication import SimpleUser
 from starlette.routing import Route
 from starlette.testclient import TestClient
 
+from pgq_sql import Client
+from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._routes import ACTIONS, ROUTES
 from support.web import submit
@@ -173,6 +175,20 @@ def test_run_a_schedule(web, client, conn):
     client.schedule("keyed", "q", cron="0 0 29 2 *", dedup_key="k")
     client.pause_schedule("keyed")
     assert [client.run_schedule("keyed").outcome for _ in range(2)] == ["inserted", "existing"]
+
+
+def test_release_0002_is_offered_only_what_it_can_do(empty_database):
+    _install.migrate(empty_database, to="0002")
+    with Client(empty_database) as client, opened(empty_database) as web:
+        client.create_queue("q")
+        client.enqueue("q", parent_id=client.enqueue("q").job_id)
+        client.schedule("s", "q", cron="0 0 29 2 *")
+        assert "Select job" not in web.get("/jobs").raise_for_status().text
+        assert "Run now" not in web.get("/schedules").raise_for_status().text
+        assert "requires schema release 0003" in web.get("/schedules/run?name=s").text
+        submit(web, web.get("/jobs/2/copy"), "Enqueue a copy")
+        submit(web, web.get("/jobs/2/cancel-tree"), "Cancel 2 jobs")
+        assert remaining(client) == [3]
 
 
 def named(user):
