@@ -17082,8 +17082,8 @@ as $$
 declare
   target constant queue := _find_queue(retry_window.queue);
   retries constant integer := target.max_attempts - 1;
-  low constant double precision := lower(target.retry_jitter);
-  high constant double precision := upper(target.retry_jitter);
+  low constant double precision := lower(target.retry_jitter)::double precision;
+  high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
   last_delay constant interval := _backoff(
     greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
@@ -17091,7 +17091,7 @@ declare
   counted integer := 0;
   step integer;
   delay interval;
-  seconds double precision := 0;
+  seconds double precision := 0::double precision;
 begin
   while counted < retries loop
     step := least(greatest(counted / 500, 1), retries - counted);
