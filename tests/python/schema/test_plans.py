@@ -32,6 +32,8 @@ EXTRA_BOUNDS = {
         "lane_id": (),
         "job_claim": ("(lane_id = ", "(run_at "),
         "dead_job_blocks": ("(queue_id = ",),
+        # It counts the jobs of a blocked group in all their states.
+        "job_line": ("((lane_id >> 16) = ", "(group_key = "),
         "dead_job_dead_at": ("(queue_id = ",),
     },
     "drop_queue": {
