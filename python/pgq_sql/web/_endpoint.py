@@ -13,7 +13,7 @@ from starlette.routing import Route
 from .._sql_interface import FUNCTIONS
 from . import _audit
 from ._database import OLDEST_RELEASE, Access
-from ._outcomes import Result, summaries
+from ._outcomes import Result
 from ._render import redirect
 
 
@@ -58,9 +58,7 @@ class Action:
             _audit.failed(request, name, error)
             raise
         _audit.applied(request, name, result)
-        return redirect(
-            request, result.path, **result.parameters, outcome=summaries(result.outcomes)
-        )
+        return redirect(request, result.path, **result.parameters, outcome=result.shown())
 
     def _check(self, request: Request) -> None:
         if obstacle := self.obstacle(request.state.access):

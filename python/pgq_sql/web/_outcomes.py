@@ -12,7 +12,7 @@ from ..words import State
 from ._format import jobs
 
 Outcome = tuple[str, int | None]
-"""A key of `_MESSAGES`, and the id of the job if there is one."""
+"""What happened, and the id of the job if there is one."""
 
 _NAMED = 10
 """The number of jobs that a message names."""
@@ -49,6 +49,10 @@ class Result:
     outcomes: Sequence[Outcome]
     path: str
     parameters: Mapping[str, object] = field(default_factory=dict)
+
+    def shown(self) -> list[str]:
+        """Return the summaries of the outcomes that have a message."""
+        return summaries(one for one in self.outcomes if one[0] in _MESSAGES)
 
 
 def unchanged_in(state: str) -> str:

@@ -24,8 +24,8 @@ _ALTER = """{schema}.alter_queue(%(queue)s::text, max_running => %(max_running)s
 
 
 def _switched(changed: bool) -> list[Outcome]:
-    """The page shows the new state, so only the log reports "applied"."""
-    return [("applied" if changed else "no change", None)]
+    """The page shows the new state, so only the log has these outcomes."""
+    return [("changed" if changed else "unchanged", None)]
 
 
 def set_queue_paused(request: Request, paused: bool) -> Result:
