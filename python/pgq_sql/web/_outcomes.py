@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import get_args
 
+from .._action_outcomes import ACTION_OUTCOMES
 from ..words import State
 from ._format import jobs
 
@@ -17,7 +18,7 @@ Outcome = tuple[str, int | None]
 _NAMED = 10
 """The number of jobs that a message names."""
 
-_CHANGED = ("promoted", "suspended", "resumed", "redriven", "cancelled", "discarded")
+_CHANGED = tuple(ACTION_OUTCOMES.values())
 _REASONS = {
     **{state: f"currently {state}" for state in get_args(State) if state not in _CHANGED},
     "done": "already done",
