@@ -238,6 +238,12 @@ def test_a_shard_is_down(cluster, client, web):
         for path, status in {**dict.fromkeys(pages.split(), 200), "/queue?name=q0": 503}.items():
             page = web.get(path)
             assert (page.status_code, "Shard 0 is unreachable" in page.text) == (status, True), path
+        # An action on given jobs needs only their own shard.
+        assert "1 job suspended." in submit(web, web.get(f"/jobs/{job}"), "Suspend").text
+        page = web.get("/jobs/selected/resume", params={"selected": job})
+        assert "1 job resumed." in submit(web, page, "Resume 1 job").text
+        client.dead_letter_job(job)
+        pgq(cluster.dsn, "redrive", str(job))
     assert "unreachable" not in web.get("/").text
 
 

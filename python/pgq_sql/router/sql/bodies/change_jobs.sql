@@ -1,10 +1,19 @@
 -- A batch runs on one shard. The router's cursor is "SHARD/" and that shard's cursor, if it has one
 -- yet. A cursor of one server, "AFTER:LAST", is a range of ids and applies to every shard.
+-- A range or the filter key `ids` excludes the shards that cannot have these ids, which may be down.
 declare
-  targets constant integer[] := array(select t.number from _targets(filter ->> 'queue') t);
+  bounds constant bigint[] := regexp_match(cursor, '^([0-9]{{1,18}}):([0-9]{{1,18}})$')::bigint[];
+  targets integer[] := array(select t.number from _targets(filter ->> 'queue') t);
   is_range constant boolean := cursor !~ '^[0-9]{{1,3}}/';
   start integer := 1;
 begin
+  -- If none remains, the shards still validate the arguments.
+  select coalesce(array_agg(t order by t), targets) into targets
+  from unnest(targets) t
+  where (bounds is null or t between (bounds[1] + 1) >> 46 and bounds[2] >> 46)
+    and (filter -> 'ids' is null or t in (
+      select div(e::numeric, 1::bigint << 46)
+      from jsonb_path_query(filter, '$.ids[*] ? (@.type() == "number")') e));
   if not is_range then
     start := array_position(targets, split_part(cursor, '/', 1)::integer);
     if start is null then
