@@ -19182,6 +19182,7 @@ comment on function set_shard is
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
+--         A running one has a lock on its copy, and dropping that would deadlock with it.
 create or replace function _broken_indexes()
 returns table (index_name text, table_name text, kind text, definition text, present boolean)
 language sql
@@ -19215,6 +19216,14 @@ as $$
   where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
     and c.relname ~ '_cc(new|old)[0-9]*$'
     and not i.indisvalid
+    and coalesce(pg_partition_root(i.indrelid), i.indrelid) in (
+      select coalesce(pg_partition_root(t.id), t.id)
+      from _expected_indexes() e, to_regclass(e.table_name) t (id))
+    and not exists (
+      select from pg_locks l
+      where l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock'
+        and l.database = (select d.oid from pg_database d where d.datname = current_database())
+      offset 0)
 $$;
 
 comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
@@ -22454,7 +22463,7 @@ begin
     format('index "%s"', b.index_name),
     format(case b.kind
         when 'plain' then 'calls that need it read more of table %s'
-        when 'leftover' then 'a REINDEX on table %s is running or was interrupted'
+        when 'leftover' then 'a REINDEX on table %s was interrupted'
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'

@@ -24,7 +24,7 @@ begin
     format('index "%s"', b.index_name),
     format(case b.kind
         when 'plain' then 'calls that need it read more of table %s'
-        when 'leftover' then 'a REINDEX on table %s is running or was interrupted'
+        when 'leftover' then 'a REINDEX on table %s was interrupted'
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'

@@ -3,6 +3,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  An interrupted REINDEX CONCURRENTLY leaves an invalid copy, which has kind `leftover`.
+--         A running one has a lock on its copy, and dropping that would deadlock with it.
 create or replace function _broken_indexes()
 returns table (index_name text, table_name text, kind text, definition text, present boolean)
 language sql
@@ -36,4 +37,12 @@ as $$
   where c.relnamespace = to_regnamespace(quote_ident(current_schema()))
     and c.relname ~ '_cc(new|old)[0-9]*$'
     and not i.indisvalid
+    and coalesce(pg_partition_root(i.indrelid), i.indrelid) in (
+      select coalesce(pg_partition_root(t.id), t.id)
+      from _expected_indexes() e, to_regclass(e.table_name) t (id))
+    and not exists (
+      select from pg_locks l
+      where l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock'
+        and l.database = (select d.oid from pg_database d where d.datname = current_database())
+      offset 0)
 $$;

@@ -79,6 +79,24 @@ def test_a_repair_does_not_block_calls_and_can_be_resumed(database, conn, connec
     assert findings(conn) == []
 
 
+def test_a_running_reindex_and_other_tables_are_left_alone(database, conn, connect):
+    conn.execute("select create_queue('q'); create table own (id integer primary key)")
+    producer = connect(autocommit=False)
+    producer.execute("select pgq_sql.enqueue('q'); insert into pgq_sql.own values (1)")
+    with pytest.raises(psycopg.errors.LockNotAvailable):
+        connect(options="-c lock_timeout=50ms").execute("reindex table concurrently pgq_sql.own")
+    waits = "select count(*) from pg_stat_activity where %s = any (pg_blocking_pids(pid))"
+    with ThreadPoolExecutor() as pool:
+        reindex = pool.submit(connect().execute, "reindex index concurrently pgq_sql.job_claim")
+        try:
+            wait_until(lambda: value(conn, waits, producer.info.backend_pid), 20)
+            assert findings(conn) == []
+            assert "nothing to do" in pgq(database, "migrate").out
+        finally:
+            producer.commit()
+        reindex.result()
+
+
 def test_dead_rows_and_bloat(conn):
     conn.execute("insert into passed_over select g, null, g from generate_series(1, 350000) g")
     conn.execute("analyze passed_over")
