@@ -91,7 +91,7 @@ def test_either_ids_or_a_filter_is_required(command):
 @pytest.mark.slow
 def test_confirmation_and_progress_on_a_terminal(dsn):
     with on_a_terminal(dsn, "cancel", "-q", "1") as (_, terminal):
-        read_until(terminal, b"Permanently cancel 5 jobs?")
+        read_until(terminal, b"Cancel 5 jobs?")
         os.write(terminal, b"y\n")
         assert b"5/5" in read_until(terminal, b"5 jobs cancelled")
 

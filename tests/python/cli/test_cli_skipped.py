@@ -1,6 +1,7 @@
 """Bulk commands select the error group that was shown, and name the jobs that they skip."""
 
 import json
+from datetime import timedelta
 
 import psycopg
 import pytest
@@ -8,6 +9,7 @@ import pytest
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.cli._commands import dead
+from pgq_sql.cli._operations import changes
 from support.cli import UNREACHABLE, pgq, pgq_json
 
 
@@ -114,6 +116,24 @@ def test_locked_jobs_and_claimed_letters_are_named(database, client):
     result = pgq(database, "redrive", "--letters", "dlq", "--json", fails=True)
     assert len(json.loads(result.out)) == 1
     assert result.err == f"pgq: skipped 1 job (running): {letter.job_id}\n"
+
+
+def test_a_confirmation_covers_only_the_jobs_that_it_counted(database, client, monkeypatch):
+    kill(client)
+    late = client.enqueue("q", {}, delay=timedelta(days=1)).job_id
+    kill(client)
+    questions, newer = [], []
+
+    def confirm(question, *, yes):
+        assert not yes
+        questions.append(question)
+        newer.append(kill(client))
+        client.dead_letter_job(late, error="timeout")
+
+    monkeypatch.setattr(changes, "confirm", confirm)
+    assert pgq_json(database, "discard", "--error-pattern", "timeout") == {"discarded": 3}
+    assert questions == ["Permanently discard 2 jobs?", "Permanently discard 3 jobs?"]
+    assert [job.job_id for job in client.find_jobs({})] == newer
 
 
 def test_retry_suggests_redrive():

@@ -23,6 +23,10 @@ Key = TypeVar("Key", int, str)
 
 BATCH = 1000
 _STALE = "no longer matches"
+_QUESTIONS = {
+    "cancel": "Cancel {}? Only those with keep_done can be restored.",
+    "discard": "Permanently discard {}?",
+}
 NO_CHANGE_NEEDED = {
     "promote": ("ready", "running"),
     "resume": ("ready", "running", "scheduled", "waiting"),
@@ -88,15 +92,19 @@ def change_matching(
     client, success = ctx.client, ACTION_OUTCOMES[action]
     job_filter = with_stored_pattern(client, job_filter)
     skipped: dict[int, str] = {}
+    changed: set[int] = set()
+    cursor: str | None = None
 
     def run(total: int | None, *, dry_run: bool) -> Counter[str]:
         counts = Counter({success: 0})
         skipped.clear()
+        changed.clear()
         try:
             with progress("found" if dry_run else success, total, quiet=ctx.as_json) as show:
-                for batch in _batches(client, action, job_filter, n, dry_run, cascade):
+                for batch in _batches(client, action, job_filter, cursor, n, dry_run, cascade):
                     counts.update(job.outcome for job in batch)
                     skipped.update((job.job_id, job.outcome) for job in batch if not job.changed)
+                    changed.update(job.job_id for job in batch if job.changed)
                     show(counts.total())
         except BaseException:
             if counts[success] and not dry_run:
@@ -107,9 +115,14 @@ def change_matching(
 
     total = None
     if not dry_run and (not confirmed or (sys.stderr.isatty() and not ctx.as_json)):
-        expected = run(None, dry_run=True)
-        total = expected.total()
-        confirm(f"Permanently {action} {pluralize(expected[success], 'job')}?", yes=confirmed)
+        total = run(None, dry_run=True).total()
+        while not confirmed:
+            counted, ids = changed.copy(), changed | skipped.keys()
+            confirm(_QUESTIONS[action].format(pluralize(len(counted), "job")), yes=False)
+            # The range excludes newer jobs. An older one that matches now needs another answer.
+            cursor = f"{min(ids, default=1) - 1}:{max(ids, default=0)}"
+            total = run(None, dry_run=True).total()
+            confirmed = changed <= counted
     try:
         counts = run(total, dry_run=dry_run)
     finally:
@@ -129,12 +142,12 @@ def _batches(
     client: Client,
     action: JobAction,
     job_filter: JobFilter,
+    cursor: str | None,
     n: int | None,
     dry_run: bool,
     cascade: bool,
 ) -> Iterator[list[JobChange]]:
     """Yield the outcomes of each batch, until there is no batch left or `n` jobs have one."""
-    cursor = None
     seen: set[int] = set()  # several batches can report the same member of a tree
     while (size := BATCH if n is None else min(BATCH, n - len(seen))) > 0:
         batch = client.change_jobs(
