@@ -89,7 +89,7 @@ def one(request: Request) -> Result:
     outcomes: list[Outcome]
     if name == "cancel":
         outcomes = [(client_of(request).cancel(job["job_id"]), job["job_id"])]
-    elif confirmed_ids(request):
+    elif "count" in request.state.form:
         outcomes = _change_confirmed(request, **values)
     else:
         outcomes = outcomes_of(_change(request, None, False, **values))

@@ -29,6 +29,14 @@ def ask_copy(request: Request) -> Response:
     if not has_queue(request, job):
         notes = ["Its queue was dropped."]
         return ask(request, "The job cannot be copied", subject, back, button=None, notes=notes)
+    notes = [
+        "The copy has no dedup key, external id, parent or dependencies."
+        " Its expiry, run-time limit and keep_done are those of the queue."
+    ]
+    settings = "lease duration and retry settings"
+    if job["retry_backoff"] is None:
+        settings = "and max_attempts"
+        notes.append("History keeps no lease duration or retry delays, so the queue's apply.")
     return ask(
         request,
         "Enqueue a copy?",
@@ -36,11 +44,8 @@ def ask_copy(request: Request) -> Response:
         back,
         button="Enqueue a copy",
         effect="The copy is due now. It has this job's queue, payload, headers, priority, group,"
-        " lease duration and retry settings. This job does not change.",
-        notes=[
-            "The copy has no dedup key, external id, parent or dependencies."
-            " Its expiry, run-time limit and keep_done are those of the queue."
-        ],
+        f" {settings}. This job does not change.",
+        notes=notes,
     )
 
 

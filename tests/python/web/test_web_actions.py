@@ -115,6 +115,16 @@ def test_a_job_whose_parent_ended_cannot_be_redriven(web, client):
     assert "the parent has ended" in web.get(f"/jobs/{child}/redrive").text
 
 
+def test_a_redrive_button_changes_no_job_that_died_later(web, client):
+    parent = client.enqueue("q").job_id
+    child = client.enqueue("q", parent_id=parent).job_id
+    client.dead_letter_job(child)
+    page = web.get(f"/jobs/{child}")
+    client.dead_letter_job(parent)
+    assert submit(web, page, "Redrive").status_code == 409
+    assert [job.state for job in client.find_jobs({})] == ["dead", "dead"]
+
+
 def test_a_copy_keeps_the_data_hidden(client, database, conn, caplog):
     caplog.set_level(logging.INFO, LOG)
     client.alter_queue("q", keep_done=timedelta(days=1))
@@ -123,8 +133,9 @@ def test_a_copy_keeps_the_data_hidden(client, database, conn, caplog):
           headers => '{"task": "secret"}', group_key => 'g', max_attempts => 9)"""
     )
     with opened(database, auth=lambda _: True, hide_payloads=True) as web:
-        for _ in ("ready", "cancelled"):
+        for state in ("ready", "cancelled"):
             question = web.get("/jobs/1/copy")
+            assert ("retry settings" in question.text) == (state == "ready")
             result = submit(web, question, "Enqueue a copy")
             assert "1 job enqueued" in result.text
             assert "secret" not in question.text + result.text + caplog.text
