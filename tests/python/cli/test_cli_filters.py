@@ -34,7 +34,7 @@ def test_actions(dsn, conn):
     assert pgq_json(dsn, "redrive", "--error-has", "time", "-n", "3") == {"redriven": 3}
     assert "discard 1 job?" in pgq(dsn, "discard", *odd, fails=True).err
     assert pgq_json(dsn, "discard", *odd, "--yes") == {"discarded": 1}
-    assert "cancel 2 jobs?" in pgq(dsn, "cancel", *odd, fails=True).err
+    assert "Cancel 2 jobs?" in pgq(dsn, "cancel", *odd, fails=True).err
     assert pgq_json(dsn, "cancel", *odd, "--yes") == {"cancelled": 2}
     assert [job["job_id"] for job in pgq_json(dsn, "jobs")] == [2, 4]
 
