@@ -143,7 +143,7 @@ class Task(Generic[P, R, T]):
         self._original: object = unwrap(function)
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
         self._overrides: dict[str, Any] = {}
-        self._autocommit = False
+        self._commits_alone = False
         # Annotations may refer to classes that are defined after the function.
         self._codec = cache(partial(Codec, name, function, registry._argument_hint))
 
@@ -191,7 +191,7 @@ class Task(Generic[P, R, T]):
             raise InvalidArgument("conn and autocommit cannot be combined")
         clone, joined = copy.copy(self), {}
         if autocommit or conn is not None:
-            clone._autocommit, joined = autocommit, {"conn": conn}
+            clone._commits_alone, joined = autocommit, {"conn": conn}
         clone._overrides = merged(self._overrides, checked(options), joined)
         return clone
 
@@ -238,7 +238,9 @@ class Task(Generic[P, R, T]):
 
     def _producer(self, client: C) -> C:
         return (
-            autocommitting(client) if self._autocommit else self._registry._clients.joined(client)
+            autocommitting(client)
+            if self._commits_alone
+            else self._registry._clients.joined(client)
         )
 
     def _options(self) -> dict[str, Any]:
@@ -249,7 +251,7 @@ class Task(Generic[P, R, T]):
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:
                 raise TypeError(f"each call must come from prepare() of task {self.name}")
-            if call.task._autocommit and not self._autocommit:
+            if call.task._commits_alone and not self._commits_alone:
                 raise _whole_batch("autocommit")
             for key, value in call.task._overrides.items():
                 if key not in PER_JOB and key not in PER_ITEM and value != shared.get(key):

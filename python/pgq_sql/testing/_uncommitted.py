@@ -15,7 +15,8 @@ POLL_INTERVAL = 0.02
 # A transaction that adds a job holds a shared advisory lock on the job's lane; see _lane_lock_key.
 PRODUCERS = """\
 with locks as materialized (
-  select * from pg_catalog.pg_locks
+  select locktype, pid, relation, classid, objid, objsubid, mode, virtualtransaction
+  from pg_catalog.pg_locks
   where pid is distinct from pg_catalog.pg_backend_pid() and granted and database = (
     select oid from pg_catalog.pg_database where datname = pg_catalog.current_database())
 ), tables as (

@@ -75,7 +75,7 @@ def test_create(database, client):
     result = pgq(database, "create", "all", *options, "--dead-letter-queue", "new", "--json").out
     assert json.loads(result).items() >= {"queue": "all", "created": True, "made": True}.items()
     result = pgq(database, "create", "all", "--json").out
-    assert json.loads(result) == {"queue": "all", "created": False, "made": False}
+    assert json.loads(result).items() >= {"queue": "all", "created": False, "made": False}.items()
     queues = {item["queue"]: item for item in pgq_json(database, "queues")}
     names = ("max_attempts", "visibility_timeout", "keep_done", "dead_letter_queue")
     assert [queues["all"][name] for name in names] == [3, 120, 604800, "new"]

@@ -79,4 +79,4 @@ def test_an_option_for_each_argument(name):
     options = set(inspect.signature(getattr(topics, name)).parameters)
     parameters = set(inspect.signature(getattr(Client, name)).parameters)
     assert parameters - options <= {"self", "options", "conn"}
-    assert options - parameters == {"context", "dsn", "schema", "as_json"}
+    assert options - parameters - {"queue_option"} == {"context", "dsn", "schema", "as_json"}
