@@ -17,7 +17,7 @@ from prometheus_client.registry import Collector
 
 from . import AsyncWorker, Client, LetterCount, PgqError, QueueState, Shard, Worker
 from .client._views import all_stats
-from .errors import VersionMismatch
+from .errors import NotAllowed, VersionMismatch
 from .worker._internal import HandlerT, Outage, Work, jobs_of, wrap_handler
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
@@ -54,7 +54,8 @@ class QueueMetrics(Collector):
         letters: list[LetterCount] = []
         try:
             states = all_stats(self._client)
-            with suppress(VersionMismatch):  # Release 0001 cannot count dead letters.
+            # Release 0001 cannot count dead letters, nor can a role with only its privileges.
+            with suppress(VersionMismatch, NotAllowed):
                 letters = self._client.count_dead_letters()
             shards = self._client.list_shards()
         except (psycopg.Error, PgqError) as error:

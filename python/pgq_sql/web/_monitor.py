@@ -13,7 +13,7 @@ from starlette.responses import Response
 from .._db._statements import LONGEST_MS
 from .._retry_window import format_window
 from .._sql_interface import FUNCTIONS
-from ..errors import VersionMismatch
+from ..errors import NotAllowed, VersionMismatch
 from ..models import LetterCount, QueueState
 from ..words import Severity
 from ._charts import activity
@@ -99,7 +99,8 @@ def queue(request: Request) -> Response:
     stats = client_of(request).queue_stats(name, bound=BOUND)
     where = " where queue = %(name)s::text"
     settings: Row = {}
-    with suppress(VersionMismatch):  # Release 0002 has no retry_window.
+    # Release 0002 has no retry_window, and a role may have only the privileges of that release.
+    with suppress(VersionMismatch, NotAllowed):
         settings["retry_window"] = format_window(client_of(request).retry_window(name))
     for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
         settings |= row

@@ -118,10 +118,13 @@ class TestQueues:
         assert sum("queue_stats" in call.args[0] for call in query.call_args_list) == 1
         assert query.call_count == 2  # the other one asks whether the server is a router
 
-    def test_observer_role_can_scrape(self, as_role):
+    def test_observer_role_can_scrape(self, as_role, conn):
         observer = as_role("observer").info
         dsn = make_conninfo(observer.dsn, password=observer.password)
         with Client(dsn) as client:
+            assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
+            # A role can have only the privileges that an earlier release needed.
+            conn.execute(f"revoke all on routine pgq_sql.count_dead_letters from {observer.user}")
             assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
 
     def test_missing_schema(self, empty_database):

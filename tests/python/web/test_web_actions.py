@@ -156,6 +156,15 @@ def test_a_copy_needs_the_producer_capability(client, role):
         assert "1 job enqueued" in submit(web, web.get("/jobs/1/copy"), "Enqueue a copy").text
 
 
+def test_the_queue_page_needs_no_privilege_of_release_0003(client, conn, role):
+    dsn = role()
+    user = conninfo_to_dict(dsn)["user"]
+    client.grant_access(user, "observer")
+    conn.execute(f"revoke all on function pgq_sql.retry_window from {user}")
+    with opened(dsn) as web:
+        assert web.get("/queue?name=q").status_code == 200
+
+
 def test_limits_change_only_where_the_user_edited_them(web, client, conn):
     def save(**fields):
         return web.post("/queue/limits?name=q", data=shown | fields)
