@@ -185,11 +185,22 @@ def _add_queue_conventions(parameters: list[Parameter]) -> None:
         declared[QUEUE_OPTION] = _QUEUE
     for name in declared.keys() & _NAMES_OF_QUEUES:
         declared[name].autocompletion = _complete_queue
+    for one in declared.values():
+        if "queue" in declared and isinstance(one, ArgumentInfo) and one.metavar == "ID":
+            one.autocompletion = _complete_queue_in_place_of_ids
 
 
 def _complete_queue(context: typer.Context, incomplete: str) -> list[str]:
     options = context.params | _connection_options(context)
     return completions(options.get("dsn") or "", options.get("schema") or SCHEMA, incomplete)
+
+
+def _complete_queue_in_place_of_ids(context: typer.Context, incomplete: str) -> list[str]:
+    """Offer the names that the parser reads as a queue, unless ids or a queue were given."""
+    ids = (one.name for one in context.command.params if one.metavar == "ID")
+    if any(context.params.get(str(name)) for name in ("queue", *ids)):
+        return []
+    return [name for name in _complete_queue(context, incomplete) if name[0].isalpha()]
 
 
 def _parameter(name: str, annotation: object, default: object) -> Parameter:

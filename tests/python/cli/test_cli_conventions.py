@@ -129,6 +129,11 @@ def test_completion(database, client, monkeypatch):
     assert complete(database, "pause --al") == ["--all"]
     for start in ("pause", "pause -q", "dead", "redrive --letters", "cancel -q", "schedules add x"):
         assert complete(database, f"{start} ma") == ["mail", "maps"]
+    client.create_queue("2nd")
+    for name in ("redrive", "discard", "cancel", "promote"):
+        assert complete(database, f"{name} ma") == ["mail", "maps"]
+    for line in ("redrive 2", "redrive 7 ma", "redrive mail ma", "cancel -q mail ma", "job ma"):
+        assert complete(database, line) == []
     assert complete(database, "enqueue -q mail ma") == []
     assert complete(database, "--schema other stats v") == []
     for dsn in (UNREACHABLE, "not a connection string"):
