@@ -51,6 +51,7 @@ def test_commands_point_to_dead_letters(database, client):
     for selection in ("--queue", "mails"), ("--error-has", "user"):
         assert "pgq redrive --letters dlq" in pgq(database, "redrive", *selection).err
         assert "pgq jobs dlq" in pgq(database, "discard", "--yes", *selection).err
+    assert "pgq redrive --letters dlq" in pgq(database, "redrive", "--letters", "mails").err
     assert "pgq job 2" in pgq(database, "job", "1", fails=True).err
     assert "attempt 1 of job 1 failed" in pgq(database, "job", "2").out
 

@@ -28,6 +28,8 @@ Smaller batches are slower: each statement scans past the rows that earlier stat
 transaction deleted.
 """
 
+REPLAY_HINT = "To replay that queue: pgq redrive --letters"
+
 Limit = Annotated[
     int | None,
     integer_option("Maximum number of jobs, oldest first. Default: all.", "-n", minimum=0),
@@ -56,8 +58,7 @@ def redrive(
         return _replay(ctx, letters, n, dry_run)
     client, queue = ctx.client, job_filter.get("queue")
     if job_filter:
-        hint = "To replay that queue: pgq redrive --letters"
-        note_dead_letters(compatibility.dead_letters(client), queue, hint)
+        note_dead_letters(compatibility.dead_letters(client), queue, REPLAY_HINT)
     if job_filter.keys() - {"queue"}:
         return change_matching(ctx, "redrive", job_filter, dry_run=dry_run, n=n)
     if queue is None:
@@ -101,6 +102,11 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
     if n is None or len(results) < n:
         left = skipped.letters_not_ready(ctx.client, letters, [item.letter_id for item in results])
     skipped.report_skipped(left, dry_run=dry_run)
+    if not results and not left:
+        # The user may have named the queue in which the jobs died.
+        counts = compatibility.dead_letters(ctx.client)
+        elsewhere = (one for one in counts if one.dead_letter_queue != letters)
+        note_dead_letters(elsewhere, letters, REPLAY_HINT)
     if_empty = "no dead letter replayed" if left else "no dead letters"
     return Result(results, Table(names, rows, if_empty=if_empty), failed=bool(left))
 

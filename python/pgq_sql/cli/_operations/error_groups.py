@@ -44,5 +44,5 @@ def note_pattern_option(job_filter: JobFilter) -> None:
     if "#" in (text := job_filter.get("error_has", "")):
         print_note(
             "--error-has takes # literally. To select a group of pgq dead --by-error, use"
-            f" --error-pattern {shlex.quote(format_cell(text))}"
+            f" --error-pattern {shlex.quote(format_cell(text))}, if that is its whole error"
         )
