@@ -56,7 +56,7 @@ def test_unknown_task(client, conn):
     older.worker().run(until_idle=True)
     (one,) = found(client, "unknown task")
     assert (one.severity, one.subject) == ("warning", 'queue "q"')
-    assert 'task "new"' in one.detail
+    assert 'task "new" of 1 or more jobs' in one.detail
     assert client.get_job(job.job_id).last_error is None
 
     client.promote(job.job_id)
