@@ -34,6 +34,7 @@ def test_empty_states_and_invalid_parameters(web):
         ("/jobs", 200, "No jobs"),
         ("/dead", 200, "No dead jobs"),
         ("/schedules", 200, "No schedules"),
+        ("/schedules", 200, "pgq schedules add"),
         ("/workers", 200, "No workers"),
         ("/?period=1y", 400, "period must be one of"),
         ("/queue?name=nope", 404, "nope"),
