@@ -1,17 +1,15 @@
 """Looks up queue names, to complete them in a shell and to correct a mistyped one."""
 
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from difflib import get_close_matches
 from threading import Thread
 
 import psycopg
 
+from .._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import database_of
 from ..errors import PgqError, QueueNotFound
-from ._output.messages import SUGGESTION
 
 COMPLETION_TIMEOUT, SUGGESTION_TIMEOUT = 1.0, 10.0
 """The number of seconds after which the names are no longer worth waiting for."""
@@ -51,9 +49,7 @@ def suggesting_queue(dsn: str, schema: str) -> Iterator[None]:
     try:
         yield
     except QueueNotFound as error:
-        if missing := re.fullmatch(r'queue "(.*)"', error.detail or ""):
-            names = _available_names(dsn, schema, SUGGESTION_TIMEOUT)
-            by_lower = {name.lower(): name for name in names if name != missing[1]}
-            for nearest in get_close_matches(missing[1].lower(), by_lower, n=1):
-                error.add_note(f'{SUGGESTION} "{by_lower[nearest]}"?')
+        names = _available_names(dsn, schema, SUGGESTION_TIMEOUT)
+        if suggestion := suggest_queue(error.detail, names):
+            error.add_note(suggestion)
         raise

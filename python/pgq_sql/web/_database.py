@@ -16,6 +16,7 @@ import psycopg
 
 from .. import errors
 from .._db._conninfo import Connection, Pool
+from .._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import Source, database_of, queue_transaction
 
@@ -96,12 +97,14 @@ def check_access(client: Client, functions: Iterable[str], read_only: bool) -> A
     return Access(release, found, _ADMIN_FUNCTION in found and not read_only)
 
 
-def describe(error: errors.PgqError | psycopg.Error) -> tuple[int, str]:
-    """Return the HTTP status and the message for an error."""
+def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ()) -> tuple[int, str]:
+    """Return the HTTP status and the message for an error, which may suggest one of `queues`."""
     if isinstance(error, errors.PgqError):
         status = next((code for kind, code in _STATUS.items() if isinstance(error, kind)), 500)
         text = ": ".join(filter(None, (str(error), error.detail))).rstrip(".")
         hint = error.hint or ""
+        if isinstance(error, errors.QueueNotFound):
+            hint = suggest_queue(error.detail, queues) or hint
         if isinstance(error, errors.NotAllowed) and not hint:
             hint = "The database role needs the observer or admin capability; see `pgq grant`."
         return status, f"{text[:1].upper()}{text[1:]}. {hint}".rstrip()

@@ -68,7 +68,7 @@ def search(request: Request) -> Response:
     """List the jobs that match the filter in the URL."""
     if wanted := request.query_params.get("id"):
         return redirect(request, f"/jobs/{integer('The job id', wanted.strip('# '))}")
-    given = _filter.conditions(request)
+    given, queues = _filter.conditions(request), queue_names(request)
     page = partial(
         render,
         request,
@@ -76,14 +76,14 @@ def search(request: Request) -> Response:
         given=given,
         inputs=_filter.inputs(request),
         states=get_args(State),
-        queue_names=queue_names(request),
+        queue_names=queues,
     )
     try:
         job_filter = _filter.as_json(request)
         columns = _columns(request, "find_jobs", _PREVIEW)
         found = read_page(request, columns, job_filter)
     except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
-        problem = error.detail if isinstance(error, HTTPException) else describe(error)[1]
+        problem = error.detail if isinstance(error, HTTPException) else describe(error, queues)[1]
         return page(status=400, live=False, problem=problem, tabs={}, task_names=[])
     jobs = found.jobs
     count, states = _format.Count(len(jobs)), {row["state"] for row in jobs}
@@ -178,13 +178,17 @@ def dead(request: Request) -> Response:
     """Count dead jobs and dead letters by error."""
     queue = request.query_params.get("queue") or None
     bound = BOUND if queue else _DEAD_PER_QUEUE
-    counts = client_of(request).count_dead_by_error(queue, bound=bound)
+    queues = queue_names(request)
+    try:
+        counts = client_of(request).count_dead_by_error(queue, bound=bound)
+    except QueueNotFound as error:
+        raise HTTPException(*describe(error, queues)) from error
     groups, following = page_by_position(request, counts)
     return render(
         request,
         "dead",
         queue=queue,
-        queue_names=queue_names(request),
+        queue_names=queues,
         groups=groups,
         next=following,
         bound=bound,

@@ -53,6 +53,15 @@ def test_empty_states_and_invalid_parameters(web):
         assert (page.status_code, text in page.text) == (status, True), path
 
 
+def test_a_mistyped_queue_gets_a_suggestion(web, client):
+    client.create_queue("emails")
+    for path, status in ("/jobs", 400), ("/dead", 404):
+        page = web.get(path, params={"queue": "emials"})
+        assert page.status_code == status
+        assert re.search(r"Did you mean \S+emails\S+\?", page.text)
+        assert "Did you mean" not in web.get(path, params={"queue": "xyz"}).text
+
+
 def test_search_by_external_id(web, client):
     client.enqueue_many("q", [1, 2], items=[None, {"external_id": "<b>"}])
     found = web.get("/jobs?external_id=<b>").text

@@ -10,6 +10,7 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
+from ..._suggestions import SUGGESTION
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
 from .._host import current_host, with_host_name
@@ -17,8 +18,6 @@ from .values import format_count, single_line
 
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
 NO_QUEUES = "no queues yet; create one with: pgq create NAME"
-SUGGESTION = "Did you mean"
-"""The start of an error's note that names a similar queue."""
 
 
 def fail(message: str, code: int) -> NoReturn:
