@@ -22563,8 +22563,8 @@ begin
   select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', q.name),
     case when s.task is null
-      then format('at least %s deliveries keep failing, such as job %s', count(*), min(s.id))
-      else format('a worker does not know the task "%s" of at least %s jobs, such as job %s',
+      then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
         s.task, count(*), min(s.id))
     end,
     case when s.task is null
