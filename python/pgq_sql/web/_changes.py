@@ -53,11 +53,11 @@ def _change(
     return select(request, CHANGE_COLUMNS, CHANGE, conn, **values)
 
 
-def _change_confirmed(request: Request, **values: object) -> list[Outcome]:
+def _change_confirmed(request: Request, named: int = 0, /, **values: object) -> list[Outcome]:
     return apply_checked(
         request,
         lambda conn, dry_run: outcomes_of(_change(request, conn, dry_run, **values)),
-        partial(check_confirmed, request, str(values["action"])),
+        partial(check_confirmed, request, str(values["action"]), named=named),
     )
 
 
@@ -90,7 +90,7 @@ def one(request: Request) -> Result:
     if name == "cancel":
         outcomes = [(client_of(request).cancel(job["job_id"]), job["job_id"])]
     elif "count" in request.state.form:
-        outcomes = _change_confirmed(request, **values)
+        outcomes = _change_confirmed(request, 1, **values)
     else:
         outcomes = outcomes_of(_change(request, None, False, **values))
     return _result_for(job, outcomes or [("skipped", job["job_id"])])

@@ -88,10 +88,15 @@ def confirmed_ids(request: Request) -> set[int]:
     return {integer("confirmed", one) for one in request.state.form.get("confirmed", "").split()}
 
 
-def check_confirmed(request: Request, name: str, outcomes: Sequence[Outcome]) -> None:
-    """Raise status 409 if an action changes jobs that the user did not confirm."""
+def check_confirmed(
+    request: Request, name: str, outcomes: Sequence[Outcome], named: int = 0
+) -> None:
+    """Raise status 409 if an action changes jobs that the user did not confirm.
+
+    `named` is the number of jobs that the path names, which need no count in the form.
+    """
     changed = {job_id for outcome, job_id in outcomes if outcome == JOB_ACTIONS[name].success}
-    count, listed = confirmed_number(request, "count"), confirmed_ids(request)
+    count, listed = max(confirmed_number(request, "count"), named), confirmed_ids(request)
     if len(changed) > count:
         problem = f"the action now applies to {len(changed):,}"
     elif listed and not changed <= listed:
