@@ -209,7 +209,7 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     alone = Environment(tmp_path, packages.of("wheel"), lent=[str(lent)])
     unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
     assert "pgq_sql.demo" in unimportable
-    of_extras = re.compile(r"pgq_sql\.(cli\b.*|tasks\b.*|web\b.*|demo|metrics|tracing)")
+    of_extras = re.compile(r"pgq_sql\.(cli\b.*|django\b.*|tasks\b.*|web\b.*|demo|metrics|tracing)")
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     rejected = alone.run("pgq", "version", fails=True)
     assert rejected.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"

@@ -21,7 +21,8 @@ def test_every_logger(caplog):
         if not found.name.endswith("__main__") and "._migrations" not in found.name
     )
     values = (value for module in modules for value in vars(module).values())
-    names = {value.name for value in values if isinstance(value, logging.Logger)}
+    # isinstance would evaluate the lazy settings of Django.
+    names = {value.name for value in values if issubclass(type(value), logging.Logger)}
     assert "pgq_sql.metrics" in names
     for name in names:
         logging.getLogger(name).error("failed: %s", ValueError(TEXT + "\n\udc80"))
