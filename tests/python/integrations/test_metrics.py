@@ -284,7 +284,8 @@ def test_the_guides_example(client, database, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     (tmp_path / "work.py").write_text(example.replace("9464", str(port)))
-    client.create_queue("emails")
+    client.create_queue("failed")
+    client.create_queue("emails", dead_letter_queue="failed")
     client.enqueue("emails", {"to": "ada"})
     exported = set()
 
