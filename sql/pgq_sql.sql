@@ -24983,7 +24983,11 @@ begin
     and visibility_timeout is null, false)
   then
     if target.id is null then
+      -- test point: claim missing queue
       perform _find_queue(queue);
+      -- The queue was created after the first statement.
+      return query select * from claim(queue, worker, n, visibility_timeout);
+      return;
     end if;
     perform _check_lease('visibility_timeout', visibility_timeout);
     visibility_timeout := _fixed_interval(visibility_timeout);

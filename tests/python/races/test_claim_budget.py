@@ -81,3 +81,11 @@ def test_queue_dropped_after_it_matched_a_pattern(conn, connect):
     with blocked_call(conn, connect(), call) as blocked:
         conn.execute("select pgq_sql.drop_queue('t.0', force => true)")
     assert blocked.end() == ["acked", "t.1"]
+
+
+def test_a_queue_that_is_created_during_a_claim(conn, connect):
+    inject(conn, insert_at("claim missing queue", BLOCK))
+    call = "select array_agg(queue) from pgq_sql.claim('late', 'w')"
+    with blocked_call(conn, connect(), call) as blocked:
+        conn.execute("select pgq_sql.create_queue('late'), pgq_sql.enqueue('late')")
+    assert blocked.end() == ["late"]
