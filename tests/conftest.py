@@ -229,7 +229,9 @@ def connect(request, database):
         for conn in opened:
             conn.close()
     # A claim turns these errors into warnings, which would hide bugs from the tests.
-    assert not failures or request.node.get_closest_marker("maintenance_may_fail"), failures
+    if allowed := request.node.get_closest_marker("maintenance_may_fail"):
+        failures = [one for one in failures if allowed.kwargs.get("cause", "") not in one]
+    assert not failures
 
 
 @pytest.fixture

@@ -209,6 +209,9 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     alone = Environment(tmp_path, packages.of("wheel"), lent=[str(lent)])
     unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
     assert "pgq_sql.demo" in unimportable
+    # The test helpers import these only for a connection of that library.
+    adapters = {f"pgq_sql.testing._transactions.{name}" for name in ("_django", "_sqlalchemy")}
+    unimportable = [name for name in unimportable if name not in adapters]
     of_extras = re.compile(r"pgq_sql\.(cli\b.*|django\b.*|tasks\b.*|web\b.*|demo|metrics|tracing)")
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     rejected = alone.run("pgq", "version", fails=True)
