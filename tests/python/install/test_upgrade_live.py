@@ -15,9 +15,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-# A claim skips its maintenance while a migration holds the lock of a table that it needs.
-pytestmark = pytest.mark.maintenance_may_fail(cause="lock timeout")
-
 from pgq_sql._schema import _releases
 from support import catalog
 from support.install_methods import INSTALL_METHODS, NEWEST, pgq
@@ -36,6 +33,9 @@ from support.upgrade import (
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
+
+# A claim skips its maintenance while a migration holds the lock of a table that it needs.
+pytestmark = pytest.mark.maintenance_may_fail(cause="lock timeout")
 
 Session = Callable[[], Connection]
 
