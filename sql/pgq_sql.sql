@@ -1335,6 +1335,83 @@ comment on column group_sweep.queue_id is 'Id of the queue.';
 comment on column group_sweep.writer is 'Transaction id, which distinguishes concurrent sweeps.';
 comment on column group_sweep.group_key is 'The first group that the next sweep examines.';
 
+-- group_setting: the pauses and the own limits of groups. Most groups have no row.
+--
+-- Claims only read these rows. A row remains for an hour after its pause, because claims unpark the
+-- backlog of a group faster while its queue has a row here (_apply_group_limits).
+create table group_setting (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  group_limit integer,
+  rate_limit integer,
+  rate_interval interval,
+  paused_until timestamptz,
+  primary key (queue_id, group_key)
+);
+
+create index group_setting_sweep on group_setting (paused_until)
+where group_limit is null and rate_limit is null and rate_interval is null;
+
+comment on table group_setting is 'Written by pause_group, resume_group and set_group_limits.';
+comment on column group_setting.queue_id is 'Id of the queue.';
+comment on column group_setting.group_key is 'Key of the group.';
+comment on column group_setting.group_limit is 'Number of slots. Null uses the queue''s setting.';
+comment on column group_setting.rate_limit is
+  'Maximum number of starts in any rate_interval. Null uses the queue option group_rate_limit.';
+comment on column group_setting.rate_interval is
+  'Length of the window for the rate. Null uses the queue option group_rate_interval.';
+comment on column group_setting.paused_until is
+  'End of the last pause, infinity if it has no end, or null.';
+
+-- group_throttle: the recent starts of each group that has a rate limit.
+--
+-- A claim that starts jobs of a group holds the group's lock. It appends a row and deletes the
+-- previous one, because under a held snapshot an updated row would become a long chain of dead
+-- versions. A group therefore has one row, with at most 101 buckets.
+create table group_throttle (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  counted_until timestamptz not null,
+  started_at timestamptz[] not null,
+  starts integer[] not null,
+  primary key (queue_id, group_key, counted_until)
+) with (
+  autovacuum_vacuum_scale_factor = 0.01,
+  autovacuum_vacuum_threshold = 5000
+);
+
+create index group_throttle_sweep on group_throttle (counted_until);
+
+comment on table group_throttle is 'Usage of the rates of groups. Written by _record_group_starts.';
+comment on column group_throttle.queue_id is 'Id of the queue.';
+comment on column group_throttle.group_key is 'Key of the group.';
+comment on column group_throttle.counted_until is
+  'When the last start stops counting. The highest value of a group marks its current row.';
+comment on column group_throttle.started_at is
+  'The last start in each bucket, in ascending order. A bucket spans 1% of the interval.';
+comment on column group_throttle.starts is 'Number of starts in each bucket.';
+
+-- postponed_job: the jobs whose run_at _hold_group has set to the time at which their group can
+-- continue.
+--
+-- The row distinguishes that time from a delay that a caller chose, which _wake_groups must keep.
+-- It applies only while the job still has this run_at, so nothing that changes a job deletes it.
+create table postponed_job (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  run_at timestamptz not null,
+  job_id bigint not null,
+  primary key (queue_id, group_key, run_at, job_id)
+);
+
+create index postponed_job_sweep on postponed_job (run_at);
+
+comment on table postponed_job is 'Jobs that wait for the end of a pause or for a group''s rate.';
+comment on column postponed_job.queue_id is 'Id of the queue.';
+comment on column postponed_job.group_key is 'Key of the job''s group.';
+comment on column postponed_job.run_at is 'The run_at that the job was given.';
+comment on column postponed_job.job_id is 'Id of the job.';
+
 -- queue_minute: the time series of each queue, for the minutes in which it was not idle.
 --
 -- A writer that finds the row of a minute locked adds another row, so writers never wait. Readers
@@ -1776,6 +1853,21 @@ immutable
 return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
 
 comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
+
+-- unlimited: returns the value that stands for no limit on a group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value leaves room for additions in an integer.
+create or replace function unlimited()
+returns integer
+language sql
+immutable
+return 1000000000;
+
+comment on function unlimited is
+  'Returns 1000000000, which stands for no limit in group_limit and in the rate_limit of '
+  'set_group_limits.';
 
 -- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
@@ -2758,6 +2850,11 @@ as $$
       ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
       ('discard_dead', 'function', '{admin}', '0001', 'custom'),
       ('unblock_group', 'function', '{admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
       ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
@@ -2982,6 +3079,30 @@ end
 $$;
 
 comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
+
+-- _check_group_limit: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is
+-- accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_group_limit(what text, value integer, most integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value not between 1 and most and value <> unlimited() then
+    raise exception '% is out of range', what
+      using errcode = '22023',
+        detail = format('%s = %s', what, value),
+        hint = format(
+          'The range is 1 to %s, or unlimited(). To stop a group, use pause_group.', most);
+  end if;
+end
+$$;
+
+comment on function _check_group_limit is 'Private: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is accepted.';
 
 -- _check_lease: rejects an invalid lease duration. Null is accepted.
 --
@@ -6258,12 +6379,7 @@ begin
   insert into passed_over (queue_id, group_key)
   select target.id, g.key
   from unnest(keys) g (key)
-  where case when exists (
-      select from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key = g.key
-        and j.turn = _turn_parked_group()
-      offset 0)
+  where case when (select * from _has_parked_jobs(target.id, g.key))
     then _free_slots(target, g.key) > 0 end;
 end
 $$;
@@ -6303,10 +6419,12 @@ $$;
 comment on function _excess_slot_holders is 'Private: returns the slot holders beyond a group''s limit that can be parked.';
 
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
--- returns 0 while a dead job blocks the group.
+-- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
+--         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -6319,21 +6437,23 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  limits record;
 begin
-  if exists (
+  select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
+  if limits.allowance = 0 or exists (
     select from dead_job d
     where d.queue_id = target.id and d.group_key = _free_slots.group_key and d.blocks)
   then
     return 0::bigint;
   end if;
-  return target.group_limit - (
+  return least(limits.allowance, case limits.slots when unlimited() then 1000 else limits.slots - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_holds_slot()
       and j.run_at >= _queue_tail(target.id, clock)
-  ) - (
+  ) end) - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id
@@ -6344,7 +6464,7 @@ begin
 end
 $$;
 
-comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while a dead job blocks the group.';
+comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while the group is paused, exhausted or blocked by a dead job.';
 
 -- _group_is_due: returns whether the first unparked or queued job of a group is due in a lane.
 --
@@ -6386,6 +6506,69 @@ $$;
 
 comment on function _group_is_due is 'Private: returns whether the first unparked or queued job of a group is due in a lane.';
 
+-- _group_limits: returns one row with the limits that apply to a group, and their usage at `clock`.
+--
+-- Locks:  none. The usage is exact only in a statement that began under the group lock.
+-- Raises: nothing.
+-- Notes:  `allowance` is the number of attempts that may start now, or null without a rate or
+--         pause. If it is 0, the group is *held*, and no attempt can start before `held_until`.
+--         `rate_limit` is null if the group has no rate. `usage` is the current row of
+--         group_throttle. Older rows belong to _sweep_group_limits.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _group_limits(target queue, key text, clock timestamptz)
+returns table (
+  slots integer,
+  rate_limit integer,
+  rate_interval interval,
+  paused_until timestamptz,
+  allowance integer,
+  held_until timestamptz,
+  usage tid
+)
+language sql
+stable
+as $$
+  select l.slots, l.rate_limit, l.rate_interval, l.paused_until,
+    case when l.paused_until is not null or u.starts >= l.rate_limit then 0
+      else l.rate_limit - coalesce(u.starts, 0) end,
+    greatest(l.paused_until, case when u.starts >= l.rate_limit then u.first + l.rate_interval end),
+    u.ctid
+  from (
+    select coalesce(s.group_limit, (target).group_limit) as slots,
+      nullif(coalesce(s.rate_limit, (
+          select o.value::integer from queue_option o
+          where o.queue_id = (target).id and o.name = 'group_rate_limit')),
+        unlimited()) as rate_limit,
+      coalesce(s.rate_interval, (
+        select _fixed_interval((o.value #>> '{}')::interval) from queue_option o
+        where o.queue_id = (target).id and o.name = 'group_rate_interval'), '1 s') as rate_interval,
+      case when s.paused_until > clock then s.paused_until end as paused_until
+    from (select) one
+    left join lateral (
+      select * from group_setting g where g.queue_id = (target).id and g.group_key = key offset 0
+    ) s on true
+    offset 0
+  ) l
+  left join lateral (
+    select t.ctid, t.started_at[t.idx] as first,
+      (select sum(n)::integer from unnest(t.starts[t.idx:]) n) as starts
+    from (
+      select x.ctid, x.started_at, x.starts,
+        width_bucket(clock - l.rate_interval, x.started_at) + 1 as idx
+      from group_throttle x
+      where l.rate_limit is not null
+        and x.queue_id = (target).id
+        and x.group_key = key
+        and x.counted_until > clock - interval '1 minute'
+      order by x.counted_until desc
+      limit 1
+    ) t
+    offset 0
+  ) u on true
+$$;
+
+comment on function _group_limits is 'Private: returns one row with the limits that apply to a group, and their usage at `clock`.';
+
 -- _group_lock_key: returns the key of the advisory lock under which a claim assigns a group's
 -- slots.
 --
@@ -6399,6 +6582,45 @@ stable
 return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
 
 comment on function _group_lock_key is 'Private: returns the key of the advisory lock under which a claim assigns a group''s slots.';
+
+-- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
+-- a rate or a group_limit of its own.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _has_group_limits(queue_id bigint)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+      select from queue_option o
+      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit')
+    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id)
+$$;
+
+comment on function _has_group_limits is 'Private: returns one row, which is true if a group of the queue may be paused, or have a rate or a group_limit of its own.';
+
+-- _has_parked_jobs: returns one row, which is true if jobs of a group are parked for a slot.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads backward, because the entries of finished jobs precede the others.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _has_parked_jobs(queue_id bigint, key text)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from job j
+    where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn = _turn_parked_group()
+    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    offset 0)
+$$;
+
+comment on function _has_parked_jobs is 'Private: returns one row, which is true if jobs of a group are parked for a slot.';
 
 -- _head_is_stalled: returns whether an unclaimed job of a group has been a lane's head for a
 -- second.
@@ -6438,6 +6660,120 @@ $$;
 
 comment on function _head_is_stalled is 'Private: returns whether an unclaimed job of a group has been a lane''s head for a second.';
 
+-- _hold_group: takes the due jobs of a paused or exhausted group out of the claims' scan, and
+-- returns whether there were any. It parks up to n queued jobs.
+--
+-- Locks:  tries the queue's lock of group limits, shared; the job rows (SKIP LOCKED); as
+--         _register_job_lanes. The caller holds the group lock.
+-- Raises: nothing.
+-- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
+--         the group can continue, and the others are parked behind it. It is flagged as awaited, so
+--         that removing it unparks the next. Idle consumers find its time in next_run_at.
+--         A group with one slot keeps its holders, which are postponed too, so that no other job
+--         starts between their attempts. The holders of other groups are parked.
+--         A job is postponed by at most an hour, because run_at must be finite.
+create or replace function _hold_group(target queue, key text, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  tail timestamptz;
+  limits record;
+  holders bigint[];
+  postponed bigint[] := '{}';
+  waiting bigint;
+  had_parked boolean;
+  parked boolean;
+  until timestamptz;
+begin
+  -- test point: hold group lock
+  if not pg_try_advisory_xact_lock_shared(_group_limits_lock_key(target.id)) then
+    return false;
+  end if;
+  clock := _now();
+  tail := _queue_tail(target.id, clock);
+  select l.slots, l.held_until into limits
+  from queue q
+  cross join lateral _group_limits(q, key, clock) l
+  where q.id = target.id and q.current;
+  if limits.held_until is null then
+    return false;
+  end if;
+
+  holders := array(
+    select j.id from job j
+    where _queue_of(j.lane_id) = target.id
+      and j.group_key = key
+      and j.turn = _turn_holds_slot()
+      and j.run_at between tail and clock
+      and j.lease_until is null
+    limit 10000
+    for update skip locked);
+  if limits.slots = 1 then
+    postponed := holders;
+    holders := '{}';
+  end if;
+  had_parked := (select * from _has_parked_jobs(target.id, key));
+  parked := _park_group_jobs(target, key, holders, n, tail, clock);
+
+  if (parked or had_parked) and postponed = '{}' then
+    select j.id into waiting
+    from postponed_job p
+    cross join lateral (
+      select x.id from job x
+      where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+      for no key update skip locked
+    ) j
+    where p.queue_id = target.id and p.group_key = key and p.run_at > clock
+    limit 1;
+    if waiting is null then
+      postponed := array(
+        select j.id from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = key
+          and j.turn = _turn_parked_group()
+          and (j.expires_at is null or j.expires_at > clock)
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+        for update skip locked);
+    elsif not had_parked then
+      -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
+      update job j set awaited = true where j.id = waiting;
+    end if;
+  end if;
+
+  if postponed <> '{}' then
+    until := greatest(
+      least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
+    -- test point: postpone group
+    update job j
+    set resume_at = coalesce(j.resume_at, j.run_at),
+      run_at = until,
+      turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
+      awaited = true
+    where j.id = any (postponed);
+    insert into postponed_job (queue_id, group_key, run_at, job_id)
+    select target.id, key, until, unnest(postponed)
+    on conflict do nothing;
+    -- Another consumer may be asleep until a later time.
+    perform _notify_if_idle(target.id);
+  elsif not parked then
+    return false;
+  end if;
+  perform _record_progress(target.id);
+  return true;
+end
+$$;
+
+comment on function _hold_group is 'Private: takes the due jobs of a paused or exhausted group out of the claims'' scan, and returns whether there were any. It parks up to n queued jobs.';
+
 -- _move_group_cursor: records the last group that round robin visited in a lane.
 --
 -- Locks:  the rows of group_cursor that it deletes (SKIP LOCKED).
@@ -6474,11 +6810,12 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs and
---         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs,
+--         _hold_group and _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
+--         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
 --         1. If a dead job blocks the group, lock that row and continue with step 5.
 --         2. If slots are free, unpark jobs instead. The limit was raised, or an earlier unpark
 --            skipped a locked row.
@@ -6503,6 +6840,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
+  limited constant boolean := (select * from _has_group_limits(target.id));
+  slots integer := target.group_limit;
+  held boolean;
   changed boolean := false;
   backlog_key text;
   large boolean;
@@ -6520,15 +6860,25 @@ begin
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
+    if limited then
+      select l.slots, l.held_until is not null into slots, held
+      from _group_limits(target, backlog_key, clock) l;
+      if held then
+        continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        changed := _hold_group(target, backlog_key, n) or changed;
+        continue;
+      end if;
+    end if;
     holders := _slot_holders(target.id, backlog_key, clock);
     excess := '{}';
-    if cardinality(holders) > target.group_limit and locks_left > 0
-      and _excess_slot_holders(holders, target.group_limit) <> '{}'
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
     then
       continue when not pg_try_advisory_xact_lock(lock_key);
       locks_left := locks_left - 1;
       holders := _slot_holders(target.id, backlog_key, clock);
-      excess := _excess_slot_holders(holders, target.group_limit);
+      excess := _excess_slot_holders(holders, slots);
     end if;
     perform
     from dead_job d
@@ -6537,9 +6887,8 @@ begin
     if found then
       excess := holders;
     else
-      if cardinality(holders) < target.group_limit then
-        free := free || array_fill(
-          _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
+      if cardinality(holders) < slots then
+        free := free || _slot_item(target.id, backlog_key);
         continue;
       end if;
       -- test point: flag slot holders
@@ -6854,7 +7203,12 @@ declare
   stamp timestamptz;
 begin
   select array_agg(g.queue_id), array_agg(g.group_key),
-    array_agg(case when q.group_limit = 1 then g.ended
+    array_agg(case
+      when q.group_limit = 1 and not exists (
+        select from group_setting s
+        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
+        offset 0)
+      then g.ended
       else greatest(g.ended, _free_slots(q, g.group_key)) end)
   into queue_ids, keys, slots
   from (
@@ -6945,7 +7299,9 @@ as $$
     where l.idx < n
   )
   select g.key,
-    g.occupied < slots
+    (g.occupied = 0 or g.occupied < coalesce((
+      select s.group_limit from group_setting s
+      where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots))
     and (g.due or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
     and not exists (
       select from dead_job d
@@ -6978,6 +7334,20 @@ as $$
 $$;
 
 comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane.';
+
+-- _group_limits_lock_key: returns the key of the advisory lock that keeps _hold_group and
+-- _wake_groups of one queue apart.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No group has the empty key.
+create or replace function _group_limits_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return _group_lock_key(queue_id, '');
+
+comment on function _group_limits_lock_key is 'Private: returns the key of the advisory lock that keeps _hold_group and _wake_groups of one queue apart.';
 
 -- _align_window: ends the dedup window that a job has just opened at the next multiple of its
 -- length, counted from the Unix epoch plus `shift`.
@@ -8759,6 +9129,442 @@ $$;
 
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
+-- _apply_group_limits: updates the locked groups after a round of a claim has leased its jobs.
+-- `candidates` has the ids of the jobs that the round tried to lease at `clock`.
+--
+-- Locks:  as _record_group_starts, _hold_group and _unpark_group_jobs. The caller holds the group
+--         locks, so no other claim can have leased a candidate.
+-- Raises: nothing.
+-- Notes:  1. Count the attempts that started.
+--         2. Hold the groups that are paused or exhausted, within a budget of about 1,000 jobs.
+--         3. Unpark jobs of the others. After a hold, only one job of a group is in its lane, and
+--            the remaining slots must not wait until that job ends.
+--         A group whose only slot was just taken needs neither step 2 nor step 3.
+--         `changed` means that another round may find more jobs, and `crowded` that a held group
+--         has more due jobs than this call could park.
+create or replace function _apply_group_limits(
+  target queue,
+  groups text[],
+  candidates bigint[],
+  clock timestamptz,
+  out changed boolean,
+  out crowded boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  started constant text[] := array(
+    select j.group_key from job j
+    where j.id = any (candidates) and j.lease_until is not null and j.group_key = any (groups));
+  held text[];
+  free loose_end[];
+  key text;
+begin
+  changed := false;
+  crowded := false;
+  -- test point: record group starts
+  perform _record_group_starts(target, started, clock) where started <> '{}';
+  select array_agg(g.key) filter (where l.held_until is not null),
+    array_agg(_slot_item(target.id, g.key)) filter (where case
+      when l.held_until is null and (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end)
+  into held, free
+  from unnest(groups) g (key)
+  cross join lateral _group_limits(target, g.key, clock) l
+  where g.key <> all (started)
+    or coalesce((
+      select s.group_limit from group_setting s where s.queue_id = target.id and s.group_key = g.key
+    ), target.group_limit) > 1;
+
+  foreach key in array coalesce(held, '{}') loop
+    if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
+      changed := true;
+      crowded := crowded or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may be changing. A later claim holds the unparked job.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+end
+$$;
+
+comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `candidates` has the ids of the jobs that the round tried to lease at `clock`.';
+
+-- _has_queued_jobs: returns whether a group has a due job that is neither parked nor a holder.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads backward, because the entries of parked jobs precede the others.
+create or replace function _has_queued_jobs(queue_id bigint, key text, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (
+    select from job j
+    where _queue_of(j.lane_id) = queue_id
+      and j.group_key = key
+      and j.turn = _turn_queued()
+      and coalesce(j.resume_at, j.run_at) between _queue_tail(queue_id, clock) and clock
+      and j.run_at <= clock
+    order by coalesce(j.resume_at, j.run_at) desc, j.id desc
+    offset 0);
+end
+$$;
+
+comment on function _has_queued_jobs is 'Private: returns whether a group has a due job that is neither parked nor a holder.';
+
+-- _record_group_starts: counts the attempts that began at `clock` towards the rates of their
+-- groups. `keys` has the group of each attempt.
+--
+-- Locks:  the previous rows of group_throttle (SKIP LOCKED). The caller holds the group locks.
+-- Raises: nothing.
+-- Notes:  Starts in the same hundredth of the interval share a bucket, and count until the last of
+--         them stops counting. The buckets stay in ascending order if the clock is set back.
+create or replace function _record_group_starts(target queue, keys text[], clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with started as materialized (
+    select g.key, g.n, l.rate_interval, l.usage, t.counted_until, t.started_at, t.starts,
+      coalesce(width_bucket(clock - l.rate_interval, t.started_at), 0) + 1 as first,
+      cardinality(t.starts) as last,
+      t.started_at[cardinality(t.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from (select k.key, count(*)::integer as n from unnest(keys) k (key) group by k.key) g
+    cross join lateral _group_limits(target, g.key, clock) l
+    left join lateral (select * from group_throttle x where x.ctid = l.usage offset 0) t on true
+    where l.rate_limit is not null
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from started s))
+      for update skip locked))
+  )
+  insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+  select target.id, s.key,
+    greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+    case when s.shared
+      then s.started_at[s.first:s.last - 1] || greatest(clock, s.started_at[s.last])
+      else s.started_at[s.first:] || clock end,
+    case when s.shared then s.starts[s.first:s.last - 1] || (s.starts[s.last] + s.n)
+      else s.starts[s.first:] || s.n end
+  from started s;
+end
+$$;
+
+comment on function _record_group_starts is 'Private: counts the attempts that began at `clock` towards the rates of their groups. `keys` has the group of each attempt.';
+
+-- _require_group_key: rejects a null, empty or oversized group key.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _require_group_key(group_key text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if group_key is null then
+    raise exception 'group_key must not be null'
+      using errcode = '22023', hint = 'A job without a group key belongs to no group.';
+  end if;
+  perform _check_group(group_key);
+end
+$$;
+
+comment on function _require_group_key is 'Private: rejects a null, empty or oversized group key.';
+
+-- _sweep_group_limits: deletes up to n outdated rows each of group_throttle, postponed_job and
+-- group_setting, and returns whether more may be due.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  A session continues where its last call ended, so that it does not pass the deleted rows
+--         that a held snapshot can see. It starts again in each hour, which finds the rows that
+--         were locked or committed late.
+create or replace function _sweep_group_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant timestamptz := clock - interval '1 minute';
+  setting constant text := _setting_name('group_limits_swept');
+  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
+  since constant timestamptz := case
+    when stored between date_trunc('hour', until, 'UTC') and until then stored
+    else '-infinity' end;
+  throttles bigint;
+  postponed bigint;
+  settings bigint;
+begin
+  delete from group_throttle d where d.ctid = any (array(
+    select x.ctid from group_throttle x
+    where x.counted_until between since and until
+    limit n for update skip locked));
+  get diagnostics throttles = row_count;
+  delete from postponed_job d where d.ctid = any (array(
+    select x.ctid from postponed_job x
+    where x.run_at between since and until
+    limit n for update skip locked));
+  get diagnostics postponed = row_count;
+  delete from group_setting d where d.ctid = any (array(
+    select x.ctid from group_setting x
+    where x.group_limit is null and x.rate_limit is null and x.rate_interval is null
+      and x.paused_until < clock - interval '1 hour'
+    limit n for update skip locked));
+  get diagnostics settings = row_count;
+  if greatest(throttles, postponed, settings) = n then
+    return true;
+  end if;
+  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
+  return false;
+end
+$$;
+
+comment on function _sweep_group_limits is 'Private: deletes up to n outdated rows each of group_throttle, postponed_job and group_setting, and returns whether more may be due.';
+
+-- _wake_groups: makes the jobs that _hold_group has postponed due again, after a change of the
+-- limits. If `key` is null, it does so for all groups of the queue.
+--
+-- Locks:  the queue's lock of group limits, exclusive; the job rows, in id order; as
+--         _register_job_lanes and _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The lock waits for claims that have postponed jobs under the old limits, and no claim
+--         postpones any until this transaction ends. The next claim holds a group again if it is
+--         still paused or exhausted.
+create or replace function _wake_groups(target queue, key text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  postponed postponed_job[];
+  ids bigint[];
+  stamp timestamptz;
+begin
+  -- test point: wake groups lock
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  clock := _now();
+  if key is null then
+    postponed := array(
+      select p from postponed_job p where p.queue_id = target.id and p.run_at > clock);
+  else
+    postponed := array(
+      select p from postponed_job p
+      where p.queue_id = target.id and p.group_key = key and p.run_at > clock);
+  end if;
+  ids := array(
+    select j.id
+    from (select * from unnest(postponed) u order by u.job_id) p
+    cross join lateral (
+      select x.id from job x where x.id = p.job_id and x.run_at = p.run_at for no key update
+    ) j);
+  if ids <> '{}' then
+    stamp := _register_job_lanes(ids);
+    update job j set run_at = stamp where j.id = any (ids);
+  end if;
+  if key is null then
+    perform _defer_group_unparks(target);
+  elsif _free_slots(target, key) > 0 then
+    perform _unpark_group_jobs(array[_slot_item(target.id, key)]);
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
+
+comment on function _wake_groups is 'Private: makes the jobs that _hold_group has postponed due again, after a change of the limits. If `key` is null, it does so for all groups of the queue.';
+
+-- pause_group: stops claims from one group, until a time or until resume_group.
+--
+-- Locks:  the group's row in group_setting.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments.
+-- Notes:  It never shortens a pause, so a handler cannot end the pause of an operator.
+--         A claim statement that began earlier may still return jobs of the group.
+create or replace function pause_group(
+  queue text,
+  group_key text,
+  until timestamptz default null,
+  duration interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  perform _require_group_key(pause_group.group_key);
+  perform _check_duration('duration', duration);
+  if until is not null and duration is not null then
+    raise exception 'until and duration cannot both be given' using errcode = '22023';
+  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
+    raise exception 'until is out of range'
+      using errcode = '22023',
+        detail = format('until = %s', until),
+        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
+  end if;
+  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
+  insert into group_setting as s (queue_id, group_key, paused_until)
+  select target.id, pause_group.group_key, until
+  where until > clock
+  on conflict (queue_id, group_key) do update set paused_until = excluded.paused_until
+  where s.paused_until is null or s.paused_until < excluded.paused_until;
+  return found;
+end
+$$;
+
+comment on function pause_group is
+  'Pauses one group, so that claims return none of its jobs. The pause lasts until the time until, '
+  'for duration, or without either until resume_group. It never shortens an existing pause. '
+  'Running jobs and enqueue are not affected, and the group need not have jobs. Returns false if '
+  'the group was already paused for at least as long, or until has passed. Errors: JQ001, 22023.';
+
+-- resume_group: ends the pause of a group.
+--
+-- Locks:  the group's row in group_setting; as _wake_groups.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+create or replace function resume_group(queue text, group_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_group');
+  perform _require_read_committed('resume_group');
+  target := _find_queue(queue);
+  perform _require_group_key(group_key);
+  update group_setting s
+  set paused_until = _now()
+  where s.queue_id = target.id
+    and s.group_key = resume_group.group_key collate "C"
+    and s.paused_until > _now();
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
+
+comment on function resume_group is
+  'Ends the pause of a group and notifies idle consumers. Returns false if the group was not '
+  'paused. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+
+-- set_group_limits: replaces the limits of one group.
+--
+-- Locks:  as _lock_queue_table, so that the queue's policy cannot change; the group's row in
+--         group_setting; as _wake_groups.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+-- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
+create or replace function set_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  given group_setting;
+begin
+  perform _check_caller('set_group_limits');
+  perform _require_read_committed('set_group_limits');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  perform _require_group_key(group_key);
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_group_limit('rate_limit', rate_limit, 1000000);
+  perform _check_lease('rate_interval', rate_interval);
+  if group_limit > 1 and _policy_serializes(target.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', target.policy
+      using errcode = '22023', detail = format('group_limit = %s', group_limit);
+  end if;
+  given := row(
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null);
+
+  if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    update group_setting s
+    set group_limit = null, rate_limit = null, rate_interval = null,
+      paused_until = greatest(s.paused_until, _now())
+    where s.queue_id = given.queue_id
+      and s.group_key = given.group_key
+      and num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+  else
+    insert into group_setting as s values (given.*)
+    on conflict (queue_id, group_key) do update
+    set group_limit = excluded.group_limit, rate_limit = excluded.rate_limit,
+      rate_interval = excluded.rate_interval
+    where (s.group_limit, s.rate_limit, s.rate_interval)
+      is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
+  end if;
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
+
+comment on function set_group_limits is
+  'Replaces the limits of one group. group_limit is 1 to 10000 and rate_limit 1 to 1000000; '
+  'unlimited() exempts the group from either. rate_interval is at least 1 ms. A null argument uses '
+  'the queue''s group_limit, group_rate_limit or group_rate_interval, so a call without limits '
+  'removes those of the group. A pause is not affected. Returns whether anything changed. '
+  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _finish_jobs.
@@ -8980,6 +9786,15 @@ begin
     select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
     select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_setting d where d.ctid = any (array(
+    select x.ctid from group_setting x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_throttle d where d.ctid = any (array(
+    select x.ctid from group_throttle x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from postponed_job d where d.ctid = any (array(
+    select x.ctid from postponed_job x
+    where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end
@@ -11957,8 +12772,33 @@ comment on column queue_options.name is
   'Name of the option. max_run_time is the longest duration of an attempt. '
   'max_backlog is the number of ready jobs above which doctor reports the '
   'queue. group_order is fifo (the default: claims prefer the oldest job) or round_robin (claims '
-  'visit the groups of a priority in turn).';
+  'visit the groups of a priority in turn). group_rate_limit (1 to 1000000) is the number of '
+  'attempts of one group that may start in any group_rate_interval (default 1 s).';
 comment on column queue_options.value is 'Value of the option.';
+
+-- group_settings: the groups that are paused or have limits of their own.
+create or replace view group_settings as
+select q.name as queue, s.group_key, s.group_limit, s.rate_limit, s.rate_interval,
+  coalesce(s.paused_until > c.clock, false) as paused,
+  case when s.paused_until > c.clock then nullif(s.paused_until, 'infinity') end as paused_until
+from group_setting s
+join queue q on q.id = s.queue_id and q.current
+cross join (select _now() as clock offset 0) c
+where s.paused_until > c.clock or num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+
+comment on view group_settings is 'The groups that are paused or have limits of their own.';
+comment on column group_settings.queue is 'Queue name.';
+comment on column group_settings.group_key is 'Key of the group.';
+comment on column group_settings.group_limit is
+  'Maximum number of running jobs, or null if the queue''s group_limit applies.';
+comment on column group_settings.rate_limit is
+  'Maximum number of attempts that start in any rate_interval, or null if the queue option '
+  'group_rate_limit applies.';
+comment on column group_settings.rate_interval is
+  'Length of the window for the rate, or null if the queue option group_rate_interval applies.';
+comment on column group_settings.paused is 'Whether the group is paused now.';
+comment on column group_settings.paused_until is
+  'End of the pause. Null if the group is not paused or the pause has no end.';
 
 -- workers: the workers that call report_worker.
 create or replace view workers as
@@ -14382,9 +15222,7 @@ begin
   where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
   get diagnostics unblocked = row_count;
   if unblocked > 0 then
-    perform _unpark_group_jobs(array(
-      select _slot_item(target.id, unblock_group.group_key)
-      from generate_series(1, target.group_limit)));
+    perform _unpark_group_jobs(array[_slot_item(target.id, group_key)]);
   end if;
   return unblocked;
 end
@@ -14470,6 +15308,14 @@ begin
       using errcode = '22023',
         detail = format('group_limit = %s', s.group_limit),
         hint = 'Reset policy or group_limit.';
+  end if;
+  if _policy_serializes(s.policy)
+    and exists (select from group_setting g where g.queue_id = s.id and g.group_limit > 1)
+  then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = 'A group of the queue has a higher group_limit of its own.',
+        hint = 'The view group_settings lists such groups. Remove the limit with set_group_limits.';
   end if;
   if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
     raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
@@ -14563,9 +15409,7 @@ declare
   value integer;
 begin
   select l.name, l.value into name, value
-  from (
-    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
-  ) l (name, value)
+  from (values ('max_running', max_running), ('rate_limit', rate_limit)) l (name, value)
   where l.value not between 1 and 10000;
   if found then
     raise exception '% is out of range', name
@@ -14575,6 +15419,7 @@ begin
           'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
           'queue, use pause_queue.';
   end if;
+  perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_duration('rate_interval', rate_interval);
   if rate_interval < interval '1 ms' then
     raise exception 'rate_interval is out of range'
@@ -14608,6 +15453,15 @@ begin
   if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
     raise exception 'group_order is % but must be "fifo" or "round_robin"',
       left(options['group_order']::text, 50) using errcode = '22023';
+  end if;
+  if options ? 'group_rate_interval' then
+    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
+  end if;
+  if options['group_rate_limit'] <> 'null'
+    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
+  then
+    raise exception 'group_rate_limit is % but must be an integer from 1 to 1000000',
+      left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
   if options['max_backlog'] <> 'null'
     and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
@@ -14767,7 +15621,8 @@ create or replace function _queue_option_names()
 returns text[]
 language sql
 immutable
-return array['group_order', 'max_backlog', 'max_run_time'];
+return array[
+  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
 
 comment on function _queue_option_names is 'Private: returns the keys that `options` of create_queue and alter_queue may have.';
 
@@ -14962,6 +15817,11 @@ begin
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
   options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}')
+  then
+    perform _wake_groups(before, null);
+  end if;
   if updated is not distinct from before then
     return options_changed;
   end if;
@@ -18751,8 +19611,17 @@ as $$
       '(id, keep_until)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
     ('group_sweep_pkey', 'group_sweep', 'primary',
       '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until)'),
     ('import_id_old', 'import_id', 'plain',
       '(old_id, kind)'),
     ('import_line_type', 'import_line', 'plain',
@@ -18792,6 +19661,10 @@ as $$
       '(last_id)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at)'),
     ('queue_pkey', 'queue', 'primary',
       '(version)'),
     ('queue_name', 'queue', 'unique',
@@ -19052,13 +19925,14 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start', 'custom_lease']),
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'postponed_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -22029,7 +22903,7 @@ as $$
 begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n)]);
+    _sweep_attempt_starts(n), _sweep_group_limits(n)]);
 end
 $$;
 
@@ -23101,7 +23975,7 @@ begin
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id
-        limit target.group_limit + 10
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated);
     exit when candidates in ('{}', evaluated);
@@ -23238,7 +24112,7 @@ begin
   end if;
   return array_remove(heads, null) || _next_in_groups(
     target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
-    null, tail, clock, null);
+    array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);
 end
 $$;
 
@@ -23285,7 +24159,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], null, tail, clock, null), 1, clock);
+        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';
@@ -23340,6 +24214,7 @@ comment on function _interleave_groups is 'Private: returns the ctids of up to n
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
 -- Raises: nothing.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
+--         The batch is no larger than the group's rate allows.
 create or replace function _lock_group_batch(
   target queue,
   group_key text,
@@ -23359,11 +24234,17 @@ declare
   batch tid[];
   locked tid[];
 begin
+  select l.slots, least(n, l.allowance) into target.group_limit, n
+  from _group_limits(target, group_key, _now()) l;
+  if n = 0 then
+    return '{}';
+  end if;
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
     array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
   batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
+    target, array[group_key], null, tail, _now(),
+    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
   if target.group_limit > 1 then
     -- Leading jobs that cannot run yet do not block the remaining slots.
     batch := batch[(
@@ -23394,9 +24275,12 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         * a slot holder that is not due, or a job unparked after `clock`;
 --         * a job parked for a slot, or one whose dependencies are not evaluated;
 --         * an expired job, if its death will block the group.
---         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
---         null, a group with a free slot returns a batch of that size, in which null stands for a
---         job that cannot run yet.
+--         If `shares` is not null, it limits the number of jobs from each group. Parked jobs count
+--         towards the share, so that later jobs cannot use up the rate of their group.
+--         If `run` is not null, a group with a free slot returns a batch of that size, in which
+--         null stands for a job that cannot run yet.
+--         A group with unlimited slots can have many holders that are not due, which are
+--         not read.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -23420,18 +24304,18 @@ declare
     from unnest(groups, shares) g (key, share)
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.waits) as waiting,
-        target.group_limit - count(*) filter (where not holder.waits) as free
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
       from (
-        select j.ctid, j.lease_until is null as waits
+        select j.ctid, j.lease_until is null as waits, 1 as slots
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = _turn_holds_slot()
           and j.run_at >= tail
+          and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
         union all
-        select null, false
+        select null, false, target.group_limit
         from dead_job d
-        cross join generate_series(1, target.group_limit)
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
@@ -23439,19 +24323,21 @@ declare
     cross join lateral (
       select first.ctid, first.ready
       from (
-        select l.ctid, l.ready
+        select l.ctid, l.ready, l.parked
         from (
           (
             select j.ctid, j.id, _has_started(j.token) as begun,
               coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
+              false as parked
             from job j
             where j.ctid = any (slots.waiting)
           )
           union all
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
+              false
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -23461,14 +24347,15 @@ declare
               and j.run_at <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true
+                and (j.expires_at <= clock) is not true,
+              false
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -23476,32 +24363,91 @@ declare
               and least(j.resume_at, j.run_at) <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
               and j.turn = _turn_parked_group()
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
         ) l
         order by l.begun desc, l.due, l.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
-      where first.ready or run is not null
+      where first.ready or first.parked or run is not null
       limit g.share
     ) heads);
 begin
-  return heads;
+  return case when run is null then array_remove(heads, null) else heads end;
 end
 $$;
 
 comment on function _next_in_groups is 'Private: returns the ctids of the jobs that may run next in the given groups.';
+
+-- _next_within_limits: returns the ctids of the jobs that may run next in the given groups, under
+-- the pause, rate and number of slots of each.
+--
+-- Locks:  none. The caller must take the group locks before the calling statement begins.
+-- Raises: nothing.
+-- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
+--         than one slot. The result then has the first job of each group, then the second of each,
+--         and so on.
+create or replace function _next_within_limits(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  out candidates tid[],
+  out several boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alike record;
+  limited queue := target;
+begin
+  candidates := '{}';
+  several := false;
+  for alike in
+    select l.slots, array_agg(g.key order by g.idx) as keys,
+      array_agg(least(g.share, l.allowance) order by g.idx) as shares
+    from unnest(groups, shares) with ordinality g (key, share, idx)
+    cross join lateral _group_limits(target, g.key, clock) l
+    -- test point: group allowance check
+    where l.held_until is null
+    group by l.slots
+  loop
+    limited.group_limit := alike.slots;
+    several := several or alike.slots > 1;
+    candidates := candidates || case alike.slots
+      when 1 then _first_in_groups(limited, alike.keys, tail, clock)
+      else _next_in_groups(limited, alike.keys, alike.shares, tail, clock, null)
+    end;
+  end loop;
+  if several and cardinality(candidates) > 1 then
+    candidates := array(
+      select u.ctid
+      from unnest(candidates) with ordinality u (ctid, idx)
+      cross join lateral (select j.group_key from job j where j.ctid = u.ctid offset 0) x
+      order by row_number() over (partition by x.group_key order by u.idx), random());
+  end if;
+end
+$$;
+
+comment on function _next_within_limits is 'Private: returns the ctids of the jobs that may run next in the given groups, under the pause, rate and number of slots of each.';
 
 -- _order_candidates: merges ungrouped jobs (free) and grouped candidates into claim order.
 --
@@ -23553,21 +24499,24 @@ $$;
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
--- _round_robin_candidates: returns the ctids of up to n jobs to claim under round robin.
+-- _rotate_candidates: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_candidates. For each lane, highest priority first:
+-- Notes:  `passed` and `enough` are as in _scan_candidates, and `groups` has the locked groups.
+--         `limited` is the result of _has_group_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
 --            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _round_robin_candidates(
+create or replace function _rotate_candidates(
   target queue,
   n integer,
   linked boolean,
+  limited boolean,
   out candidates tid[],
+  out groups text[],
   out passed integer,
   out enough boolean
 )
@@ -23585,9 +24534,9 @@ declare
   front record;
   rotating boolean;
   wanted integer;
-  groups text[];
-  locked text[] := array[]::text[];
+  visited text[];
 begin
+  groups := array[]::text[];
   candidates := array[]::tid[];
   passed := 0;
   enough := false;
@@ -23623,18 +24572,18 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      wanted := least(n - cardinality(candidates), 250 - cardinality(groups));
       if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+        visited := _rotate_groups(target, lane.id, wanted, groups, lane.tail, clock);
       else
         passed := passed + coalesce(cardinality(front.keys), 0);
-        groups := array(
+        visited := array(
           select k.key
           from (
             select u.key
             from unnest(front.keys) with ordinality u (key, idx)
             group by u.key
-            having u.key <> all (locked)
+            having u.key <> all (groups)
             order by min(u.idx)
             offset 0
           ) k
@@ -23643,14 +24592,21 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, groups);
+        perform _evaluate_group_heads(target, visited);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      candidates := candidates || _interleave_groups(
-        target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      wanted := n - cardinality(candidates);
+      if limited then
+        candidates := candidates || (_next_within_limits(
+          target, visited, array_fill(wanted, array[coalesce(cardinality(visited), 0)]),
+          _queue_tail(target.id, clock), _now())).candidates[:wanted];
+      else
+        candidates := candidates
+          || _interleave_groups(target, visited, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(visited), 0));
+      groups := groups || visited;
+      enough := cardinality(candidates) >= n or cardinality(groups) >= 250;
       if enough then
         return;
       end if;
@@ -23659,18 +24615,19 @@ begin
 end
 $$;
 
-comment on function _round_robin_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+comment on function _rotate_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 -- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
---         _group_can_start.
+-- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
+--         until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
+--         A paused or exhausted group is locked with a share of 0, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
 create or replace function _scan_candidates(
   target queue,
@@ -23702,6 +24659,10 @@ declare
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
+  own queue := target;
+  caps integer[] := array[]::integer[];
+  cap integer := target.group_limit;
+  held integer := 0;
   tail timestamptz;
   stopped integer := 0;
   found bigint := 0::bigint;
@@ -23713,7 +24674,8 @@ begin
   unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated,
+      (select * from _has_group_limits(target.id)) as limited
     from (
       select distinct l.id
       from lane l
@@ -23736,6 +24698,11 @@ begin
     ) r
   loop
     if ready.runs then
+      if ready.limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
       -- A running job occupies its group's only slot.
       busy := busy || ready.key;
       continue;
@@ -23750,9 +24717,13 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
-      if idx is null and further > 0 then
+      if ready.limited and idx is null then
+        select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+        from _group_limits(target, ready.group_key, clock) l;
+      end if;
+      if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(target, ready.group_key, tail) then
+        if not _group_can_start(own, ready.group_key, tail) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;
@@ -23762,9 +24733,11 @@ begin
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[idx] < target.group_limit then
+        caps := caps || cap;
+        shares := shares || least(cap, 1);
+        found := found + least(cap, 1);
+        held := held + (cap = 0)::integer;
+      elsif shares[idx] < caps[idx] then
         shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
@@ -23773,10 +24746,12 @@ begin
       end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= max_groups
-      or scanned >= n::bigint + 5000;
+      or cardinality(groups) >= least(max_groups + held, 250)
+      or scanned >= n::bigint + case held when 0 then 5000 else 1000 end;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+  enough := found >= wanted
+    or cardinality(groups) >= least(max_groups + held, 250)
+    or stopped = max_stopped;
 end
 $$;
 
@@ -23784,30 +24759,36 @@ comment on function _scan_candidates is 'Private: scans a queue in claim order u
 
 -- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_candidates or _round_robin_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  as _scan_candidates or _rotate_candidates, _evaluate_deps and _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
 --         4. For claim_group (`together`), replace the candidates with one batch.
 --         5. Under max_bytes, keep only the first candidates.
---         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
---         batch of ungrouped jobs for claim_group is left to the second round.
+--         Under round robin, _rotate_candidates replaces steps 1 to 3 of the first round. It also
+--         does so in a round for which the caller passes `rotate`. A batch of ungrouped jobs for
+--         claim_group is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
 --         _scan_candidates. `more` means that another round may find further jobs.
+--         If the queue has group limits, the caller must pass `groups` and `ids` to
+--         _apply_group_limits. They are null otherwise.
 create or replace function _select_grouped(
   target queue,
   n integer,
   linked boolean,
   together boolean,
   round integer,
+  inout rotate boolean,
   out free bigint[],
   out candidates tid[],
   out clock timestamptz,
   out passed integer,
   out enough boolean,
-  out more boolean
+  out more boolean,
+  out groups text[],
+  out ids bigint[]
 )
 language plpgsql
 volatile
@@ -23815,14 +24796,20 @@ set search_path from current
 as $$
 declare
   front record;
+  within record;
+  limited boolean;
+  several boolean := target.group_limit > 1;
+  shares integer[];
   ungrouped bigint[];
   tail timestamptz;
 begin
-  if round = 1 and exists (
+  select l.limited, rotate or round = 1 and exists (
     select from queue_option o
     where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
-  then
-    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
+  into limited, rotate
+  from _has_group_limits(target.id) l (limited);
+  if rotate then
+    front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
     more := true;
@@ -23844,14 +24831,22 @@ begin
     end if;
     -- test point: grouped claim clock
     clock := _now();
-    candidates := case target.group_limit
-      when 1 then _first_in_groups(target, front.groups, tail, clock)
-      else _next_in_groups(
-        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
-    end;
-    if round > 2 or target.group_limit > 1 then
+    if limited or several then
+      shares := case when front.enough then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      candidates := _order_candidates(free, candidates, not several);
       ungrouped := free;
       free := '{}';
     end if;
@@ -23862,13 +24857,17 @@ begin
   end if;
   if n > 1 and _max_bytes() is not null then
     if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      candidates := _order_candidates(free, candidates, not several);
       free := '{}';
     end if;
     candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
   passed := front.passed;
   enough := front.enough;
+  if limited then
+    groups := front.groups;
+    ids := array(select j.id from job j where j.ctid = any (candidates));
+  end if;
 end
 $$;
 
@@ -24224,13 +25223,14 @@ comment on function wait_end is
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _park_group_backlog and
---         _defer_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _apply_group_limits,
+--         _park_group_backlog and _defer_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
 --         1. Select candidates and lock their groups.
 --         2. Lease them. A job keeps its slot through retries and releases. Under
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
+--            Then apply the pauses and rates of the groups, if the queue has any.
 --         3. If the claim is short or skipped many jobs, park the backlog, so that an idle consumer
 --            is notified when a slot is freed. _maintain_queue parks the rest.
 --         4. Repeat if the claim is short and concurrent claims took its candidates, or if
@@ -24260,6 +25260,8 @@ declare
   taken integer;
   short boolean;
   again boolean;
+  rotate boolean := false;
+  applied record;
 begin
   if target.paused or n is null or n < 1 then
     return;
@@ -24267,7 +25269,7 @@ begin
   perform _require_read_committed('claiming from a queue with groups or limits');
 
   loop
-    chosen := _select_grouped(target, n, linked, together, round);
+    chosen := _select_grouped(target, n, linked, together, round, rotate);
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -24330,6 +25332,13 @@ begin
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
 
     get diagnostics taken = row_count;
+    if chosen.groups is not null then
+      applied := _apply_group_limits(target, chosen.groups, chosen.ids, chosen.clock);
+      chosen.enough := chosen.enough and not applied.changed;
+      chosen.more := chosen.more or applied.changed;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      rotate := applied.crowded or chosen.rotate and applied.changed;
+    end if;
     -- A concurrent claim may have taken the next job of a group that the scan counted.
     short := taken < case when together or chosen.enough then 1 else n end;
     exit when not short and chosen.passed <= 200;

@@ -3,13 +3,17 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {passed_over, comment},
-    {access_grant, share row exclusive}, {remote_subscriptions, view}}');
+    {access_grant, share row exclusive}, {remote_subscriptions, view},
+    {group_settings, view}, {queue_options, comment}}');
 end $$;
+
+-- Release 0002 has no value for an unlimited group.
+update queue set group_limit = 10000 where group_limit > 10000;
 
 -- At the next downgrade.
 drop table if exists
-  attempt_start, custom_lease, group_sweep, moved_jobs, remote_subscription, schedule_declaration,
-  schedule_owner;
+  attempt_start, custom_lease, group_setting, group_sweep, group_throttle, moved_jobs,
+  postponed_job, remote_subscription, schedule_declaration, schedule_owner;
 drop sequence if exists last_sweep, starts_known_from, sweep_cursor;
 drop type if exists job_request;
 drop index if exists queue_former_name, queue_dead_letter, passed_over_queue;

@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {passed_over, comment},
-    {queue, share}, {access_grant, share row exclusive}}');
+    {queue_options, comment}, {queue, share}, {access_grant, share row exclusive}}');
 end $$;
 
 -- A downgrade keeps these indexes, because dropping them would wait for every open transaction.
@@ -62,6 +62,43 @@ create table if not exists custom_lease (
 create index if not exists custom_lease_queue on custom_lease (queue_id);
 create sequence if not exists starts_known_from;
 
+create table if not exists group_setting (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  group_limit integer,
+  rate_limit integer,
+  rate_interval interval,
+  paused_until timestamptz,
+  primary key (queue_id, group_key)
+);
+
+create index if not exists group_setting_sweep on group_setting (paused_until)
+where group_limit is null and rate_limit is null and rate_interval is null;
+
+create table if not exists group_throttle (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  counted_until timestamptz not null,
+  started_at timestamptz[] not null,
+  starts integer[] not null,
+  primary key (queue_id, group_key, counted_until)
+) with (
+  autovacuum_vacuum_scale_factor = 0.01,
+  autovacuum_vacuum_threshold = 5000
+);
+
+create index if not exists group_throttle_sweep on group_throttle (counted_until);
+
+create table if not exists postponed_job (
+  queue_id bigint not null,
+  group_key text collate "C" not null,
+  run_at timestamptz not null,
+  job_id bigint not null,
+  primary key (queue_id, group_key, run_at, job_id)
+);
+
+create index if not exists postponed_job_sweep on postponed_job (run_at);
+
 do $$
 declare
   storage constant "char" := (select relpersistence from pg_class where oid = 'job'::regclass);
@@ -71,7 +108,9 @@ begin
   if (select relreplident from pg_class where oid = 'custom_lease'::regclass) <> 'f' then
     alter table custom_lease replica identity full;
   end if;
-  foreach added in array '{attempt_start, custom_lease}'::regclass[] loop
+  foreach added in array
+    '{attempt_start, custom_lease, group_throttle, postponed_job}'::regclass[]
+  loop
     if storage <> (select relpersistence from pg_class where oid = added) then
       execute format(
         'alter table %s set %s', added, case storage when 'u' then 'unlogged' else 'logged' end);
@@ -146,7 +185,9 @@ begin
         ('moved_jobs', 'queue'), ('remote_subscription', 'subscription'),
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule'),
         ('group_sweep', 'group_cursor'), ('attempt_start', 'run_limit'),
-        ('custom_lease', 'run_limit'), ('starts_known_from', 'timeline')
+        ('custom_lease', 'run_limit'), ('starts_known_from', 'timeline'),
+        ('group_setting', 'queue_option'), ('group_throttle', 'throttle'),
+        ('postponed_job', 'throttle')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

@@ -37,7 +37,7 @@ begin
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
         order by coalesce(j.resume_at, j.run_at), j.id
-        limit target.group_limit + 10
+        limit coalesce(nullif(target.group_limit, unlimited()), 100) + 10
       ) x
       where x.unevaluated);
     exit when candidates in ('{}', evaluated);

@@ -65,6 +65,6 @@ begin
   end if;
   return array_remove(heads, null) || _next_in_groups(
     target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
-    null, tail, clock, null);
+    array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);
 end
 $$;

@@ -3,6 +3,7 @@
 -- Locks:  the job rows (SKIP LOCKED); as _unpark_group_jobs.
 -- Raises: nothing.
 -- Notes:  The caller holds the group lock and has checked that the group's first job may run.
+--         The batch is no larger than the group's rate allows.
 create or replace function _lock_group_batch(
   target queue,
   group_key text,
@@ -22,11 +23,17 @@ declare
   batch tid[];
   locked tid[];
 begin
+  select l.slots, least(n, l.allowance) into target.group_limit, n
+  from _group_limits(target, group_key, _now()) l;
+  if n = 0 then
+    return '{}';
+  end if;
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
     array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
   batch := _next_in_groups(
-    target, array[group_key], null, tail, _now(), least(n, 1000000) + target.group_limit - 1);
+    target, array[group_key], null, tail, _now(),
+    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
   if target.group_limit > 1 then
     -- Leading jobs that cannot run yet do not block the remaining slots.
     batch := batch[(

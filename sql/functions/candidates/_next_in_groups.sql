@@ -9,9 +9,12 @@
 --         * a slot holder that is not due, or a job unparked after `clock`;
 --         * a job parked for a slot, or one whose dependencies are not evaluated;
 --         * an expired job, if its death will block the group.
---         If `shares` is not null, it limits the number of jobs from each group. If `run` is not
---         null, a group with a free slot returns a batch of that size, in which null stands for a
---         job that cannot run yet.
+--         If `shares` is not null, it limits the number of jobs from each group. Parked jobs count
+--         towards the share, so that later jobs cannot use up the rate of their group.
+--         If `run` is not null, a group with a free slot returns a batch of that size, in which
+--         null stands for a job that cannot run yet.
+--         A group with unlimited slots can have many holders that are not due, which are
+--         not read.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -35,18 +38,18 @@ declare
     from unnest(groups, shares) g (key, share)
     cross join lateral (
       select array_agg(holder.ctid) filter (where holder.waits) as waiting,
-        target.group_limit - count(*) filter (where not holder.waits) as free
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
       from (
-        select j.ctid, j.lease_until is null as waits
+        select j.ctid, j.lease_until is null as waits, 1 as slots
         from job j
         where _queue_of(j.lane_id) = target.id
           and j.group_key = g.key
           and j.turn = _turn_holds_slot()
           and j.run_at >= tail
+          and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
         union all
-        select null, false
+        select null, false, target.group_limit
         from dead_job d
-        cross join generate_series(1, target.group_limit)
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
@@ -54,19 +57,21 @@ declare
     cross join lateral (
       select first.ctid, first.ready
       from (
-        select l.ctid, l.ready
+        select l.ctid, l.ready, l.parked
         from (
           (
             select j.ctid, j.id, _has_started(j.token) as begun,
               coalesce(j.resume_at, j.run_at) as due,
-              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
+              false as parked
             from job j
             where j.ctid = any (slots.waiting)
           )
           union all
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
+              false
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -76,14 +81,15 @@ declare
               and j.run_at <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true
+                and (j.expires_at <= clock) is not true,
+              false
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -91,27 +97,27 @@ declare
               and least(j.resume_at, j.run_at) <= clock
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
               and j.turn = _turn_parked_group()
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            limit coalesce(run, target.group_limit)
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
         ) l
         order by l.begun desc, l.due, l.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
-      where first.ready or run is not null
+      where first.ready or first.parked or run is not null
       limit g.share
     ) heads);
 begin
-  return heads;
+  return case when run is null then array_remove(heads, null) else heads end;
 end
 $$;

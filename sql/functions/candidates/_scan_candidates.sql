@@ -1,13 +1,14 @@
 -- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the locks of up to n groups, and at most 250, held until the transaction ends; as
---         _group_can_start.
+-- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
+--         until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
+--         A paused or exhausted group is locked with a share of 0, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
 create or replace function _scan_candidates(
   target queue,
@@ -39,6 +40,10 @@ declare
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
+  own queue := target;
+  caps integer[] := array[]::integer[];
+  cap integer := target.group_limit;
+  held integer := 0;
   tail timestamptz;
   stopped integer := 0;
   found bigint := 0::bigint;
@@ -50,7 +55,8 @@ begin
   unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated,
+      (select * from _has_group_limits(target.id)) as limited
     from (
       select distinct l.id
       from lane l
@@ -73,6 +79,11 @@ begin
     ) r
   loop
     if ready.runs then
+      if ready.limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
       -- A running job occupies its group's only slot.
       busy := busy || ready.key;
       continue;
@@ -87,9 +98,13 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
-      if idx is null and further > 0 then
+      if ready.limited and idx is null then
+        select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+        from _group_limits(target, ready.group_key, clock) l;
+      end if;
+      if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(target, ready.group_key, tail) then
+        if not _group_can_start(own, ready.group_key, tail) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;
@@ -99,9 +114,11 @@ begin
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
-        shares := shares || 1;
-        found := found + 1;
-      elsif shares[idx] < target.group_limit then
+        caps := caps || cap;
+        shares := shares || least(cap, 1);
+        found := found + least(cap, 1);
+        held := held + (cap = 0)::integer;
+      elsif shares[idx] < caps[idx] then
         shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
@@ -110,9 +127,11 @@ begin
       end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= max_groups
-      or scanned >= n::bigint + 5000;
+      or cardinality(groups) >= least(max_groups + held, 250)
+      or scanned >= n::bigint + case held when 0 then 5000 else 1000 end;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+  enough := found >= wanted
+    or cardinality(groups) >= least(max_groups + held, 250)
+    or stopped = max_stopped;
 end
 $$;

@@ -1,29 +1,35 @@
 -- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_candidates or _round_robin_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  as _scan_candidates or _rotate_candidates, _evaluate_deps and _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
 --         4. For claim_group (`together`), replace the candidates with one batch.
 --         5. Under max_bytes, keep only the first candidates.
---         Under round robin, _round_robin_candidates replaces steps 1 to 3 of the first round. A
---         batch of ungrouped jobs for claim_group is left to the second round.
+--         Under round robin, _rotate_candidates replaces steps 1 to 3 of the first round. It also
+--         does so in a round for which the caller passes `rotate`. A batch of ungrouped jobs for
+--         claim_group is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
 --         _scan_candidates. `more` means that another round may find further jobs.
+--         If the queue has group limits, the caller must pass `groups` and `ids` to
+--         _apply_group_limits. They are null otherwise.
 create or replace function _select_grouped(
   target queue,
   n integer,
   linked boolean,
   together boolean,
   round integer,
+  inout rotate boolean,
   out free bigint[],
   out candidates tid[],
   out clock timestamptz,
   out passed integer,
   out enough boolean,
-  out more boolean
+  out more boolean,
+  out groups text[],
+  out ids bigint[]
 )
 language plpgsql
 volatile
@@ -31,14 +37,20 @@ set search_path from current
 as $$
 declare
   front record;
+  within record;
+  limited boolean;
+  several boolean := target.group_limit > 1;
+  shares integer[];
   ungrouped bigint[];
   tail timestamptz;
 begin
-  if round = 1 and exists (
+  select l.limited, rotate or round = 1 and exists (
     select from queue_option o
     where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
-  then
-    front := _round_robin_candidates(target, case when together then 1 else n end, linked);
+  into limited, rotate
+  from _has_group_limits(target.id) l (limited);
+  if rotate then
+    front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
     more := true;
@@ -60,14 +72,22 @@ begin
     end if;
     -- test point: grouped claim clock
     clock := _now();
-    candidates := case target.group_limit
-      when 1 then _first_in_groups(target, front.groups, tail, clock)
-      else _next_in_groups(
-        target, front.groups, case when front.enough then front.shares end, tail, clock, null)
-    end;
-    if round > 2 or target.group_limit > 1 then
+    if limited or several then
+      shares := case when front.enough then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      candidates := _order_candidates(free, candidates, not several);
       ungrouped := free;
       free := '{}';
     end if;
@@ -78,12 +98,16 @@ begin
   end if;
   if n > 1 and _max_bytes() is not null then
     if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, target.group_limit = 1);
+      candidates := _order_candidates(free, candidates, not several);
       free := '{}';
     end if;
     candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
   passed := front.passed;
   enough := front.enough;
+  if limited then
+    groups := front.groups;
+    ids := array(select j.id from job j where j.ctid = any (candidates));
+  end if;
 end
 $$;

@@ -1,13 +1,14 @@
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _park_group_backlog and
---         _defer_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _apply_group_limits,
+--         _park_group_backlog and _defer_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
 --         1. Select candidates and lock their groups.
 --         2. Lease them. A job keeps its slot through retries and releases. Under
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
+--            Then apply the pauses and rates of the groups, if the queue has any.
 --         3. If the claim is short or skipped many jobs, park the backlog, so that an idle consumer
 --            is notified when a slot is freed. _maintain_queue parks the rest.
 --         4. Repeat if the claim is short and concurrent claims took its candidates, or if
@@ -37,6 +38,8 @@ declare
   taken integer;
   short boolean;
   again boolean;
+  rotate boolean := false;
+  applied record;
 begin
   if target.paused or n is null or n < 1 then
     return;
@@ -44,7 +47,7 @@ begin
   perform _require_read_committed('claiming from a queue with groups or limits');
 
   loop
-    chosen := _select_grouped(target, n, linked, together, round);
+    chosen := _select_grouped(target, n, linked, together, round, rotate);
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -107,6 +110,13 @@ begin
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
 
     get diagnostics taken = row_count;
+    if chosen.groups is not null then
+      applied := _apply_group_limits(target, chosen.groups, chosen.ids, chosen.clock);
+      chosen.enough := chosen.enough and not applied.changed;
+      chosen.more := chosen.more or applied.changed;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      rotate := applied.crowded or chosen.rotate and applied.changed;
+    end if;
     -- A concurrent claim may have taken the next job of a group that the scan counted.
     short := taken < case when together or chosen.enough then 1 else n end;
     exit when not short and chosen.passed <= 200;

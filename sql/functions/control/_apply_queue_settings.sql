@@ -75,6 +75,14 @@ begin
         detail = format('group_limit = %s', s.group_limit),
         hint = 'Reset policy or group_limit.';
   end if;
+  if _policy_serializes(s.policy)
+    and exists (select from group_setting g where g.queue_id = s.id and g.group_limit > 1)
+  then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = 'A group of the queue has a higher group_limit of its own.',
+        hint = 'The view group_settings lists such groups. Remove the limit with set_group_limits.';
+  end if;
   if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
     raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
       using errcode = '22023',

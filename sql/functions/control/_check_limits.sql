@@ -20,9 +20,7 @@ declare
   value integer;
 begin
   select l.name, l.value into name, value
-  from (
-    values ('max_running', max_running), ('rate_limit', rate_limit), ('group_limit', group_limit)
-  ) l (name, value)
+  from (values ('max_running', max_running), ('rate_limit', rate_limit)) l (name, value)
   where l.value not between 1 and 10000;
   if found then
     raise exception '% is out of range', name
@@ -32,6 +30,7 @@ begin
           'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
           'queue, use pause_queue.';
   end if;
+  perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_duration('rate_interval', rate_interval);
   if rate_interval < interval '1 ms' then
     raise exception 'rate_interval is out of range'

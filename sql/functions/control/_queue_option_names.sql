@@ -7,4 +7,5 @@ create or replace function _queue_option_names()
 returns text[]
 language sql
 immutable
-return array['group_order', 'max_backlog', 'max_run_time'];
+return array[
+  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];

@@ -51,6 +51,11 @@ begin
   into given;
   updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
   options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}')
+  then
+    perform _wake_groups(before, null);
+  end if;
   if updated is not distinct from before then
     return options_changed;
   end if;

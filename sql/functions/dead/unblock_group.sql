@@ -28,9 +28,7 @@ begin
   where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
   get diagnostics unblocked = row_count;
   if unblocked > 0 then
-    perform _unpark_group_jobs(array(
-      select _slot_item(target.id, unblock_group.group_key)
-      from generate_series(1, target.group_limit)));
+    perform _unpark_group_jobs(array[_slot_item(target.id, group_key)]);
   end if;
   return unblocked;
 end

@@ -39,6 +39,15 @@ begin
     select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
     select x.ctid from throttle x where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_setting d where d.ctid = any (array(
+    select x.ctid from group_setting x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from group_throttle d where d.ctid = any (array(
+    select x.ctid from group_throttle x
+    where x.queue_id = queue_id limit n for update skip locked));
+  delete from postponed_job d where d.ctid = any (array(
+    select x.ctid from postponed_job x
+    where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
 end

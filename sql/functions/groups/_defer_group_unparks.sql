@@ -84,12 +84,7 @@ begin
   insert into passed_over (queue_id, group_key)
   select target.id, g.key
   from unnest(keys) g (key)
-  where case when exists (
-      select from job j
-      where _queue_of(j.lane_id) = target.id
-        and j.group_key = g.key
-        and j.turn = _turn_parked_group()
-      offset 0)
+  where case when (select * from _has_parked_jobs(target.id, g.key))
     then _free_slots(target, g.key) > 0 end;
 end
 $$;

@@ -1,8 +1,10 @@
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
--- returns 0 while a dead job blocks the group.
+-- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
+--         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -15,21 +17,23 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  limits record;
 begin
-  if exists (
+  select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
+  if limits.allowance = 0 or exists (
     select from dead_job d
     where d.queue_id = target.id and d.group_key = _free_slots.group_key and d.blocks)
   then
     return 0::bigint;
   end if;
-  return target.group_limit - (
+  return least(limits.allowance, case limits.slots when unlimited() then 1000 else limits.slots - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_holds_slot()
       and j.run_at >= _queue_tail(target.id, clock)
-  ) - (
+  ) end) - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id

@@ -37,7 +37,9 @@ as $$
     where l.idx < n
   )
   select g.key,
-    g.occupied < slots
+    (g.occupied = 0 or g.occupied < coalesce((
+      select s.group_limit from group_setting s
+      where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots))
     and (g.due or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
     and not exists (
       select from dead_job d

@@ -1,11 +1,12 @@
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs and
---         _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs,
+--         _hold_group and _unpark_group_jobs. It tests the group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
+--         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
 --         1. If a dead job blocks the group, lock that row and continue with step 5.
 --         2. If slots are free, unpark jobs instead. The limit was raised, or an earlier unpark
 --            skipped a locked row.
@@ -30,6 +31,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
+  limited constant boolean := (select * from _has_group_limits(target.id));
+  slots integer := target.group_limit;
+  held boolean;
   changed boolean := false;
   backlog_key text;
   large boolean;
@@ -47,15 +51,25 @@ begin
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
+    if limited then
+      select l.slots, l.held_until is not null into slots, held
+      from _group_limits(target, backlog_key, clock) l;
+      if held then
+        continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        changed := _hold_group(target, backlog_key, n) or changed;
+        continue;
+      end if;
+    end if;
     holders := _slot_holders(target.id, backlog_key, clock);
     excess := '{}';
-    if cardinality(holders) > target.group_limit and locks_left > 0
-      and _excess_slot_holders(holders, target.group_limit) <> '{}'
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
     then
       continue when not pg_try_advisory_xact_lock(lock_key);
       locks_left := locks_left - 1;
       holders := _slot_holders(target.id, backlog_key, clock);
-      excess := _excess_slot_holders(holders, target.group_limit);
+      excess := _excess_slot_holders(holders, slots);
     end if;
     perform
     from dead_job d
@@ -64,9 +78,8 @@ begin
     if found then
       excess := holders;
     else
-      if cardinality(holders) < target.group_limit then
-        free := free || array_fill(
-          _slot_item(target.id, backlog_key), array[target.group_limit - cardinality(holders)]);
+      if cardinality(holders) < slots then
+        free := free || _slot_item(target.id, backlog_key);
         continue;
       end if;
       -- test point: flag slot holders

@@ -26,7 +26,12 @@ declare
   stamp timestamptz;
 begin
   select array_agg(g.queue_id), array_agg(g.group_key),
-    array_agg(case when q.group_limit = 1 then g.ended
+    array_agg(case
+      when q.group_limit = 1 and not exists (
+        select from group_setting s
+        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
+        offset 0)
+      then g.ended
       else greatest(g.ended, _free_slots(q, g.group_key)) end)
   into queue_ids, keys, slots
   from (

@@ -24,13 +24,14 @@ as $$
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
-          'replacement_seq_seq', 'attempt_start', 'custom_lease']),
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'postponed_job']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

@@ -23,7 +23,8 @@ declare
 begin
   foreach relation in array '{done_job, dead_job, job, link, dedup, passed_over, throttle, mark,
     job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane, subscription,
-    attempt_start, custom_lease, schedule, queue_option, queue}'::regclass[]
+    attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
+    queue_option, queue}'::regclass[]
   loop
     execute format('delete from %s', relation);
     perform setval(s.seqrelid, s.seqstart, false)

@@ -17,7 +17,7 @@ JOB_TABLES = """
     job job_error job_external_id dead_job done_job done_job_legacy link dedup replacement
     passed_over suspect run_limit throttle group_cursor group_sweep queue_minute moved_jobs
     schedule schedule_option schedule_declaration schedule_owner worker_report attempt_start
-    custom_lease
+    custom_lease group_setting group_throttle postponed_job
 """.split()  # noqa: SIM905
 
 EXISTING = """

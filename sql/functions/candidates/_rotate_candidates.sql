@@ -1,18 +1,21 @@
--- _round_robin_candidates: returns the ctids of up to n jobs to claim under round robin.
+-- _rotate_candidates: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_candidates. For each lane, highest priority first:
+-- Notes:  `passed` and `enough` are as in _scan_candidates, and `groups` has the locked groups.
+--         `limited` is the result of _has_group_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
 --            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _round_robin_candidates(
+create or replace function _rotate_candidates(
   target queue,
   n integer,
   linked boolean,
+  limited boolean,
   out candidates tid[],
+  out groups text[],
   out passed integer,
   out enough boolean
 )
@@ -30,9 +33,9 @@ declare
   front record;
   rotating boolean;
   wanted integer;
-  groups text[];
-  locked text[] := array[]::text[];
+  visited text[];
 begin
+  groups := array[]::text[];
   candidates := array[]::tid[];
   passed := 0;
   enough := false;
@@ -68,18 +71,18 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      wanted := least(n - cardinality(candidates), 250 - cardinality(groups));
       if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+        visited := _rotate_groups(target, lane.id, wanted, groups, lane.tail, clock);
       else
         passed := passed + coalesce(cardinality(front.keys), 0);
-        groups := array(
+        visited := array(
           select k.key
           from (
             select u.key
             from unnest(front.keys) with ordinality u (key, idx)
             group by u.key
-            having u.key <> all (locked)
+            having u.key <> all (groups)
             order by min(u.idx)
             offset 0
           ) k
@@ -88,14 +91,21 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, groups);
+        perform _evaluate_group_heads(target, visited);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      candidates := candidates || _interleave_groups(
-        target, groups, n - cardinality(candidates), _queue_tail(target.id, clock), _now());
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      wanted := n - cardinality(candidates);
+      if limited then
+        candidates := candidates || (_next_within_limits(
+          target, visited, array_fill(wanted, array[coalesce(cardinality(visited), 0)]),
+          _queue_tail(target.id, clock), _now())).candidates[:wanted];
+      else
+        candidates := candidates
+          || _interleave_groups(target, visited, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(visited), 0));
+      groups := groups || visited;
+      enough := cardinality(candidates) >= n or cardinality(groups) >= 250;
       if enough then
         return;
       end if;

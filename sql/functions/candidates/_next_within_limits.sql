@@ -1,0 +1,56 @@
+-- _next_within_limits: returns the ctids of the jobs that may run next in the given groups, under
+-- the pause, rate and number of slots of each.
+--
+-- Locks:  none. The caller must take the group locks before the calling statement begins.
+-- Raises: nothing.
+-- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
+--         than one slot. The result then has the first job of each group, then the second of each,
+--         and so on.
+create or replace function _next_within_limits(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  out candidates tid[],
+  out several boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alike record;
+  limited queue := target;
+begin
+  candidates := '{}';
+  several := false;
+  for alike in
+    select l.slots, array_agg(g.key order by g.idx) as keys,
+      array_agg(least(g.share, l.allowance) order by g.idx) as shares
+    from unnest(groups, shares) with ordinality g (key, share, idx)
+    cross join lateral _group_limits(target, g.key, clock) l
+    -- test point: group allowance check
+    where l.held_until is null
+    group by l.slots
+  loop
+    limited.group_limit := alike.slots;
+    several := several or alike.slots > 1;
+    candidates := candidates || case alike.slots
+      when 1 then _first_in_groups(limited, alike.keys, tail, clock)
+      else _next_in_groups(limited, alike.keys, alike.shares, tail, clock, null)
+    end;
+  end loop;
+  if several and cardinality(candidates) > 1 then
+    candidates := array(
+      select u.ctid
+      from unnest(candidates) with ordinality u (ctid, idx)
+      cross join lateral (select j.group_key from job j where j.ctid = u.ctid offset 0) x
+      order by row_number() over (partition by x.group_key order by u.idx), random());
+  end if;
+end
+$$;

@@ -1,0 +1,48 @@
+-- pause_group: stops claims from one group, until a time or until resume_group.
+--
+-- Locks:  the group's row in group_setting.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments.
+-- Notes:  It never shortens a pause, so a handler cannot end the pause of an operator.
+--         A claim statement that began earlier may still return jobs of the group.
+create or replace function pause_group(
+  queue text,
+  group_key text,
+  until timestamptz default null,
+  duration interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  perform _require_group_key(pause_group.group_key);
+  perform _check_duration('duration', duration);
+  if until is not null and duration is not null then
+    raise exception 'until and duration cannot both be given' using errcode = '22023';
+  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
+    raise exception 'until is out of range'
+      using errcode = '22023',
+        detail = format('until = %s', until),
+        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
+  end if;
+  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
+  insert into group_setting as s (queue_id, group_key, paused_until)
+  select target.id, pause_group.group_key, until
+  where until > clock
+  on conflict (queue_id, group_key) do update set paused_until = excluded.paused_until
+  where s.paused_until is null or s.paused_until < excluded.paused_until;
+  return found;
+end
+$$;
+
+comment on function pause_group is
+  'Pauses one group, so that claims return none of its jobs. The pause lasts until the time until, '
+  'for duration, or without either until resume_group. It never shortens an existing pause. '
+  'Running jobs and enqueue are not affected, and the group need not have jobs. Returns false if '
+  'the group was already paused for at least as long, or until has passed. Errors: JQ001, 22023.';

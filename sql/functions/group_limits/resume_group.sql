@@ -1,0 +1,34 @@
+-- resume_group: ends the pause of a group.
+--
+-- Locks:  the group's row in group_setting; as _wake_groups.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+create or replace function resume_group(queue text, group_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_group');
+  perform _require_read_committed('resume_group');
+  target := _find_queue(queue);
+  perform _require_group_key(group_key);
+  update group_setting s
+  set paused_until = _now()
+  where s.queue_id = target.id
+    and s.group_key = resume_group.group_key collate "C"
+    and s.paused_until > _now();
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
+
+comment on function resume_group is
+  'Ends the pause of a group and notifies idle consumers. Returns false if the group was not '
+  'paused. Errors: JQ001, 22023; 25001 above READ COMMITTED.';

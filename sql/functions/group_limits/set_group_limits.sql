@@ -1,0 +1,68 @@
+-- set_group_limits: replaces the limits of one group.
+--
+-- Locks:  as _lock_queue_table, so that the queue's policy cannot change; the group's row in
+--         group_setting; as _wake_groups.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+-- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
+create or replace function set_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  given group_setting;
+begin
+  perform _check_caller('set_group_limits');
+  perform _require_read_committed('set_group_limits');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  perform _require_group_key(group_key);
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_group_limit('rate_limit', rate_limit, 1000000);
+  perform _check_lease('rate_interval', rate_interval);
+  if group_limit > 1 and _policy_serializes(target.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', target.policy
+      using errcode = '22023', detail = format('group_limit = %s', group_limit);
+  end if;
+  given := row(
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null);
+
+  if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    update group_setting s
+    set group_limit = null, rate_limit = null, rate_interval = null,
+      paused_until = greatest(s.paused_until, _now())
+    where s.queue_id = given.queue_id
+      and s.group_key = given.group_key
+      and num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+  else
+    insert into group_setting as s values (given.*)
+    on conflict (queue_id, group_key) do update
+    set group_limit = excluded.group_limit, rate_limit = excluded.rate_limit,
+      rate_interval = excluded.rate_interval
+    where (s.group_limit, s.rate_limit, s.rate_interval)
+      is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
+  end if;
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
+
+comment on function set_group_limits is
+  'Replaces the limits of one group. group_limit is 1 to 10000 and rate_limit 1 to 1000000; '
+  'unlimited() exempts the group from either. rate_interval is at least 1 ms. A null argument uses '
+  'the queue''s group_limit, group_rate_limit or group_rate_interval, so a call without limits '
+  'removes those of the group. A pause is not affected. Returns whether anything changed. '
+  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';

@@ -1,0 +1,111 @@
+-- _hold_group: takes the due jobs of a paused or exhausted group out of the claims' scan, and
+-- returns whether there were any. It parks up to n queued jobs.
+--
+-- Locks:  tries the queue's lock of group limits, shared; the job rows (SKIP LOCKED); as
+--         _register_job_lanes. The caller holds the group lock.
+-- Raises: nothing.
+-- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
+--         the group can continue, and the others are parked behind it. It is flagged as awaited, so
+--         that removing it unparks the next. Idle consumers find its time in next_run_at.
+--         A group with one slot keeps its holders, which are postponed too, so that no other job
+--         starts between their attempts. The holders of other groups are parked.
+--         A job is postponed by at most an hour, because run_at must be finite.
+create or replace function _hold_group(target queue, key text, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  tail timestamptz;
+  limits record;
+  holders bigint[];
+  postponed bigint[] := '{}';
+  waiting bigint;
+  had_parked boolean;
+  parked boolean;
+  until timestamptz;
+begin
+  -- test point: hold group lock
+  if not pg_try_advisory_xact_lock_shared(_group_limits_lock_key(target.id)) then
+    return false;
+  end if;
+  clock := _now();
+  tail := _queue_tail(target.id, clock);
+  select l.slots, l.held_until into limits
+  from queue q
+  cross join lateral _group_limits(q, key, clock) l
+  where q.id = target.id and q.current;
+  if limits.held_until is null then
+    return false;
+  end if;
+
+  holders := array(
+    select j.id from job j
+    where _queue_of(j.lane_id) = target.id
+      and j.group_key = key
+      and j.turn = _turn_holds_slot()
+      and j.run_at between tail and clock
+      and j.lease_until is null
+    limit 10000
+    for update skip locked);
+  if limits.slots = 1 then
+    postponed := holders;
+    holders := '{}';
+  end if;
+  had_parked := (select * from _has_parked_jobs(target.id, key));
+  parked := _park_group_jobs(target, key, holders, n, tail, clock);
+
+  if (parked or had_parked) and postponed = '{}' then
+    select j.id into waiting
+    from postponed_job p
+    cross join lateral (
+      select x.id from job x
+      where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+      for no key update skip locked
+    ) j
+    where p.queue_id = target.id and p.group_key = key and p.run_at > clock
+    limit 1;
+    if waiting is null then
+      postponed := array(
+        select j.id from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = key
+          and j.turn = _turn_parked_group()
+          and (j.expires_at is null or j.expires_at > clock)
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+        for update skip locked);
+    elsif not had_parked then
+      -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
+      update job j set awaited = true where j.id = waiting;
+    end if;
+  end if;
+
+  if postponed <> '{}' then
+    until := greatest(
+      least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
+    -- test point: postpone group
+    update job j
+    set resume_at = coalesce(j.resume_at, j.run_at),
+      run_at = until,
+      turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
+      awaited = true
+    where j.id = any (postponed);
+    insert into postponed_job (queue_id, group_key, run_at, job_id)
+    select target.id, key, until, unnest(postponed)
+    on conflict do nothing;
+    -- Another consumer may be asleep until a later time.
+    perform _notify_if_idle(target.id);
+  elsif not parked then
+    return false;
+  end if;
+  perform _record_progress(target.id);
+  return true;
+end
+$$;

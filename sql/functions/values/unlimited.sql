@@ -1,0 +1,14 @@
+-- unlimited: returns the value that stands for no limit on a group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value leaves room for additions in an integer.
+create or replace function unlimited()
+returns integer
+language sql
+immutable
+return 1000000000;
+
+comment on function unlimited is
+  'Returns 1000000000, which stands for no limit in group_limit and in the rate_limit of '
+  'set_group_limits.';
