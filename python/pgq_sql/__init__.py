@@ -4,6 +4,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ._db._caller_transaction import AsyncJoinable, Joinable
+from ._options import UNLIMITED
 from .batches import BatchItem
 from .client import AsyncClient, Client
 from .errors import (
@@ -36,6 +37,7 @@ from .models import (
     Extension,
     FailedAttempt,
     Finding,
+    GroupSettings,
     Heartbeat,
     Job,
     JobChange,
@@ -97,6 +99,7 @@ else:
 
 
 __all__ = [
+    "UNLIMITED",
     "AbandonLease",
     "AsyncBatch",
     "AsyncClient",
@@ -120,6 +123,7 @@ __all__ = [
     "Extension",
     "FailedAttempt",
     "Finding",
+    "GroupSettings",
     "Handlers",
     "Health",
     "Heartbeat",

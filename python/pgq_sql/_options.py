@@ -13,6 +13,9 @@ from uuid import UUID
 
 from .words import Backoff, DedupMode, OnDead
 
+UNLIMITED = 1_000_000_000
+"""Stands for no limit in `group_limit`, and in the `rate_limit` of `set_group_limits`."""
+
 
 class ItemOptions(TypedDict, total=False):
     """The options that an outbox forwards and that each job of a batch can set in `items`."""
@@ -77,6 +80,8 @@ OPTIONS = {
     "dedup_offset": Option("interval", "0002"),
     "external_id": Option("text", "0002"),
     "group_order": Option("text", "0002", "queues"),
+    "group_rate_interval": Option("interval", "0003", "queues"),
+    "group_rate_limit": Option("integer", "0003", "queues"),
     "items": Option("jsonb", "0002", "batches"),
     "keep_done": Option("interval", "0002"),
     "last_error": Option("text", "0002"),

@@ -192,7 +192,7 @@ def from_database(error: BaseException) -> PgqError | None:
     if sqlstate is None:
         # psycopg rejected a value before sending it, such as a string that contains NUL.
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
-    if sqlstate == "42883" and (missing := _missing_feature(message or "")):
+    if sqlstate in {"42883", "42P01"} and (missing := _missing_feature(sqlstate, message or "")):
         return missing
     if sqlstate == "22P02" and ROUTER_REJECTION in (message or ""):
         return InvalidState(
@@ -229,14 +229,19 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
     return None
 
 
-def _missing_feature(message: str) -> VersionMismatch | None:
-    """Return the exception for an undefined function that a later release provides."""
-    for name, function in FUNCTIONS.items():
-        # The server translates its message, but not the function's signature in it.
-        if function.release != "0001" and f".{name}(" in message:
+def _missing_feature(sqlstate: str, message: str) -> VersionMismatch | None:
+    """Return the exception for an undefined function or view that a later release provides."""
+    # The server translates its message, but not the object's name in it.
+    releases = (
+        {f"{name}(": function.release for name, function in FUNCTIONS.items()}
+        if sqlstate == "42883"
+        else {"group_settings": "0003"}
+    )
+    for name, release in releases.items():
+        if release != "0001" and f".{name}" in message:
             return VersionMismatch(
-                f"{name}() requires schema release {function.release} or later",
-                sqlstate="42883",
+                f"{name.removesuffix('(')}() requires schema release {release} or later",
+                sqlstate=sqlstate,
                 detail=message,
                 hint="Run `pgq migrate` (--schema NAME) to upgrade the schema.",
             )

@@ -259,6 +259,20 @@ class BlockedGroup:
 
 
 @dataclass(frozen=True, slots=True)
+class GroupSettings:
+    """A group that is paused or has limits of its own. For None, the queue's limit applies."""
+
+    queue: str
+    group_key: str
+    group_limit: int | None
+    rate_limit: int | None
+    rate_interval: timedelta | None
+    paused: bool
+    paused_until: datetime | None
+    """None if the group is not paused or the pause has no end."""
+
+
+@dataclass(frozen=True, slots=True)
 class JobState:
     """A snapshot of a live, dead or done job. Fields that do not apply to its state are None."""
 

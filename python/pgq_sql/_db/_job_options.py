@@ -27,8 +27,20 @@ def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, objec
         for name in OPTIONS
         if (value := given.get(name)) is not None and name not in arguments
     }
-    arguments["options"] = with_options(given["options"], keywords)
+    arguments["options"] = with_options(_plain_durations(given["options"]), keywords)
     return arguments
+
+
+def _plain_durations(options: object) -> object:
+    """Convert the timedelta values of known options to JSON values."""
+    if not isinstance(options, Mapping):
+        return options
+    return {
+        name: _keyword_to_json(name, value)
+        if isinstance(value, timedelta) and name in OPTIONS
+        else value
+        for name, value in options.items()
+    }
 
 
 def check_type(function: str, name: str, value: object) -> None:

@@ -12,6 +12,7 @@ from itertools import count
 
 from psycopg import sql
 
+from .._options import UNLIMITED
 from ..errors import VersionMismatch
 from ._catalog import Catalog, Columns, Function, set_path
 from ._routes import FUNCTIONS, VIEWS, Body, Local, Merge, One, Rejected
@@ -131,8 +132,13 @@ def _body(function: Function, columns: Columns, catalog: Catalog) -> str:
                 f"    using errcode = '0A000', hint = {sql.quote(hint)}"
             )
         case Local():
-            values = {"schema_version": catalog.release, "min_client_version": catalog.min_client}
-            statement = f"return {sql.quote(values.get(name))}"
+            values = {
+                "schema_version": catalog.release,
+                "min_client_version": catalog.min_client,
+                "shard_number": None,
+                "unlimited": UNLIMITED,
+            }
+            statement = f"return {sql.quote(values[name])}"
         case One(shard):
             call = f"_on_{name}({shard}, false{arguments})"
             query = f"select {_qualified(columns) or 'r.value'} from {call} r"  # noqa: S608

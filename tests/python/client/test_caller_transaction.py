@@ -232,6 +232,10 @@ def call_every_method(call, role, forever):
     record("dead_letter", job.job_id, job.token, SPECIAL)
     record("blocked_groups")
     record("unblock_group", "q", SPECIAL)
+    record("set_group_limits", "q", SPECIAL, rate_limit=record("unlimited"), rate_interval=SECOND)
+    record("pause_group", "q", SPECIAL)
+    record("group_settings", "q")
+    record("resume_group", "q", SPECIAL)
     (job,) = record("claim_group", "q", "me", 5)
     record("ack_and_keep", job.job_id, job.token, 0 * SECOND, PAYLOAD)
     leaf = {"payload": PAYLOAD, "delay": timedelta(microseconds=1)}

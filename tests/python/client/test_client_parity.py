@@ -11,6 +11,7 @@ from pgq_sql.tasks import JobOptions
 
 # Methods without a SQL function.
 CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shard", "shard_client"}
+CLIENT_ONLY |= {"group_settings"}
 
 
 def hints_of(name):
@@ -40,7 +41,7 @@ def test_arguments_have_the_same_names():
     functions["publish"] += set(JOB_OPTIONS) - {"attempt", "last_error", "child_results"}
     functions["schedule"] += ["keep_done", "max_run_time"]
     for function in ("create_queue", "alter_queue"):
-        functions[function].append("max_run_time")
+        functions[function] += ["max_run_time", "group_rate_limit", "group_rate_interval"]
     assert {name: sorted(names) for name, names in functions.items()} == {
         name: sorted(set(names) - {"conn"}) for name, names in methods().items()
     }

@@ -100,6 +100,12 @@ job_errors order by 1
 queues order by 1
 queue_options
 unblock_group('b', 'g')
+unlimited()
+set_group_limits('a', 'h', 2, 5, '1 minute')
+pause_group('b', 'h', '2100-01-01')
+pause_group('missing', 'h')
+group_settings order by 1
+resume_group('b', 'h')
 redrive(array[@3], dry_run => true)
 redrive(queue => 'b', dry_run => true)
 redrive()

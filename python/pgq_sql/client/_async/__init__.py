@@ -4,6 +4,7 @@ from .consume import Consuming
 from .control import Controlling
 from .failures import InspectingFailures
 from .filtering import Filtering
+from .groups import ControllingGroups
 from .inspect import Inspecting
 from .monitor import Monitoring
 from .outbox import Forwarding
@@ -16,6 +17,7 @@ from .transfer import Transferring
 __all__ = [
     "Consuming",
     "Controlling",
+    "ControllingGroups",
     "Filtering",
     "FindingShards",
     "Forwarding",

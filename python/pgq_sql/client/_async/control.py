@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._job_options import sql_arguments
-from ...models import BlockedGroup, Letter, Outcome
+from ...models import Letter, Outcome
 from ...words import (
     Backoff,
     Cancelled,
@@ -49,6 +49,8 @@ class Controlling(BaseClient):
         rate_limit: int | None = None,
         rate_interval: timedelta | None = None,
         group_limit: int | None = None,
+        group_rate_limit: int | None = None,
+        group_rate_interval: timedelta | None = None,
         dead_group: DeadGroup | None = None,
         notify: bool | None = None,
         max_payload: int | None = None,
@@ -61,6 +63,8 @@ class Controlling(BaseClient):
         `keep_done`, this requires PostgreSQL 17 or later.
 
         With `options={"group_order": "round_robin"}`, claims visit the groups in turn.
+        `group_rate_limit` is the number of attempts that each group may start in any
+        `group_rate_interval` (default 1 second). It requires schema release 0003.
         """
         changed: bool = await self._value(
             conn, "create_queue", **sql_arguments("create_queue", locals())
@@ -88,6 +92,8 @@ class Controlling(BaseClient):
         rate_limit: int | None = None,
         rate_interval: timedelta | None = None,
         group_limit: int | None = None,
+        group_rate_limit: int | None = None,
+        group_rate_interval: timedelta | None = None,
         dead_group: DeadGroup | None = None,
         notify: bool | None = None,
         max_payload: int | None = None,
@@ -266,17 +272,6 @@ class Controlling(BaseClient):
     ) -> int:
         """Delete dead jobs atomically and return their number."""
         count: int = await self._value(conn, "discard_dead", dead_ids=dead_ids, queue=queue, n=n)
-        return count
-
-    async def blocked_groups(self, *, conn: AsyncJoinable | None = None) -> list[BlockedGroup]:
-        """Return the dead jobs that block a group, in queues whose `dead_group` is 'block'."""
-        return [BlockedGroup(*row) for row in await self._rows(conn, "blocked_groups")]
-
-    async def unblock_group(
-        self, queue: str, group_key: str, *, conn: AsyncJoinable | None = None
-    ) -> int:
-        """Unblock a group and return the number of dead jobs that were blocking it."""
-        count: int = await self._value(conn, "unblock_group", queue=queue, group_key=group_key)
         return count
 
     async def set_shard(self, number: int, *, conn: AsyncJoinable | None = None) -> None:

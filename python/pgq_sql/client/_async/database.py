@@ -246,6 +246,13 @@ class Database:
         """Call a function in the transaction of `conn`, of the default connection, or its own."""
         # Validate the arguments before acquiring a connection.
         text, values = self.statements.call(function, arguments)
+        return await self._rows(conn, text, values)
+
+    async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:
+        """Run a query as `call` runs a function. The query must end with its FROM clause."""
+        return await self._rows(conn, self.statements.fill(template), values)
+
+    async def _rows(self, conn: AsyncJoinable | None, text: bytes, values: Values) -> list[Row]:
         self._require_open()
         try:
             if conn is None and (conn := self.default_connection()) is None:

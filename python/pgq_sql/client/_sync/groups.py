@@ -1,0 +1,98 @@
+"""Client methods that pause, limit and unblock groups."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from ..._db._caller_transaction import Joinable
+from ..._db._statements import ADAPTERS
+from ...models import BlockedGroup, GroupSettings
+from .base import BaseClient
+
+_SETTINGS = """
+select * from (
+  select queue, group_key, group_limit, rate_limit, rate_interval, paused, paused_until
+  from {schema}.group_settings
+  where %(queue)s::text is null or queue = %(queue)s::text
+) s"""
+
+
+class ControllingGroups(BaseClient):
+    """Manages the groups of a queue."""
+
+    def pause_group(
+        self,
+        queue: str,
+        group_key: str,
+        *,
+        until: datetime | None = None,
+        duration: timedelta | None = None,
+        conn: Joinable | None = None,
+    ) -> bool:
+        """Pause a group until a time, for a duration, or without either until `resume_group`.
+
+        A pause is never shortened. Returns False if the group was already paused for at least as
+        long, or `until` has passed. A handler raises `PauseGroup` instead. Requires schema release
+        0003.
+        """
+        changed: bool = self._value(
+            conn, "pause_group", queue=queue, group_key=group_key, until=until, duration=duration
+        )
+        return changed
+
+    def resume_group(self, queue: str, group_key: str, *, conn: Joinable | None = None) -> bool:
+        """Resume a group. Return False if it was not paused. Requires schema release 0003."""
+        changed: bool = self._value(conn, "resume_group", queue=queue, group_key=group_key)
+        return changed
+
+    def set_group_limits(
+        self,
+        queue: str,
+        group_key: str,
+        *,
+        group_limit: int | None = None,
+        rate_limit: int | None = None,
+        rate_interval: timedelta | None = None,
+        conn: Joinable | None = None,
+    ) -> bool:
+        """Replace the limits of one group. Return False if nothing changed.
+
+        An argument that is None uses the queue's `group_limit`, `group_rate_limit` or
+        `group_rate_interval`, so a call without limits removes those of the group. `UNLIMITED`
+        exempts the group from `group_limit` or `rate_limit`. Requires schema release 0003.
+        """
+        changed: bool = self._value(
+            conn,
+            "set_group_limits",
+            queue=queue,
+            group_key=group_key,
+            group_limit=group_limit,
+            rate_limit=rate_limit,
+            rate_interval=rate_interval,
+        )
+        return changed
+
+    def group_settings(
+        self, queue: str | None = None, *, conn: Joinable | None = None
+    ) -> list[GroupSettings]:
+        """Return the groups that are paused or have limits of their own, by queue and key.
+
+        Requires schema release 0003.
+        """
+        values = {"queue": None if queue is None else ADAPTERS["text"]("queue", queue)}
+        rows = self._database.select(conn, _SETTINGS, values)
+        return [GroupSettings(*row) for row in sorted(rows, key=lambda row: row[:2])]
+
+    def unlimited(self, *, conn: Joinable | None = None) -> int:
+        """Return the value of the constant `UNLIMITED`. Requires schema release 0003."""
+        value: int = self._value(conn, "unlimited")
+        return value
+
+    def blocked_groups(self, *, conn: Joinable | None = None) -> list[BlockedGroup]:
+        """Return the dead jobs that block a group, in queues whose `dead_group` is 'block'."""
+        return [BlockedGroup(*row) for row in self._rows(conn, "blocked_groups")]
+
+    def unblock_group(self, queue: str, group_key: str, *, conn: Joinable | None = None) -> int:
+        """Unblock a group and return the number of dead jobs that were blocking it."""
+        count: int = self._value(conn, "unblock_group", queue=queue, group_key=group_key)
+        return count
