@@ -1382,7 +1382,7 @@ create table group_throttle (
 
 create index group_throttle_sweep on group_throttle (counted_until);
 
-comment on table group_throttle is 'Usage of the rates of groups. Written by _record_group_starts.';
+comment on table group_throttle is 'Usage of the rates of groups. Written by _apply_group_limits.';
 comment on column group_throttle.queue_id is 'Id of the queue.';
 comment on column group_throttle.group_key is 'Key of the group.';
 comment on column group_throttle.counted_until is
@@ -6513,7 +6513,8 @@ comment on function _group_is_due is 'Private: returns whether the first unparke
 -- Notes:  `allowance` is the number of attempts that may start now, or null without a rate or
 --         pause. If it is 0, the group is *held*, and no attempt can start before `held_until`.
 --         `rate_limit` is null if the group has no rate. `usage` is the current row of
---         group_throttle. Older rows belong to _sweep_group_limits.
+--         group_throttle, and the columns after it have that row's buckets that still count. Rows
+--         that stopped counting a minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_limits(target queue, key text, clock timestamptz)
 returns table (
@@ -6523,16 +6524,20 @@ returns table (
   paused_until timestamptz,
   allowance integer,
   held_until timestamptz,
-  usage tid
+  usage tid,
+  counted_until timestamptz,
+  started_at timestamptz[],
+  starts integer[]
 )
 language sql
 stable
 as $$
   select l.slots, l.rate_limit, l.rate_interval, l.paused_until,
-    case when l.paused_until is not null or u.starts >= l.rate_limit then 0
-      else l.rate_limit - coalesce(u.starts, 0) end,
-    greatest(l.paused_until, case when u.starts >= l.rate_limit then u.first + l.rate_interval end),
-    u.ctid
+    case when l.paused_until is not null or u.total >= l.rate_limit then 0
+      else l.rate_limit - coalesce(u.total, 0) end,
+    greatest(
+      l.paused_until, case when u.total >= l.rate_limit then u.started_at[1] + l.rate_interval end),
+    u.ctid, u.counted_until, u.started_at, u.starts
   from (
     select coalesce(s.group_limit, (target).group_limit) as slots,
       nullif(coalesce(s.rate_limit, (
@@ -6550,10 +6555,10 @@ as $$
     offset 0
   ) l
   left join lateral (
-    select t.ctid, t.started_at[t.idx] as first,
-      (select sum(n)::integer from unnest(t.starts[t.idx:]) n) as starts
+    select t.ctid, t.counted_until, t.started_at[t.idx:] as started_at, t.starts[t.idx:] as starts,
+      (select sum(n)::integer from unnest(t.starts[t.idx:]) n) as total
     from (
-      select x.ctid, x.started_at, x.starts,
+      select x.ctid, x.counted_until, x.started_at, x.starts,
         width_bucket(clock - l.rate_interval, x.started_at) + 1 as idx
       from group_throttle x
       where l.rate_limit is not null
@@ -6582,25 +6587,6 @@ stable
 return hashtextextended(group_key, queue_id # ('job'::regclass::bigint << 31));
 
 comment on function _group_lock_key is 'Private: returns the key of the advisory lock under which a claim assigns a group''s slots.';
-
--- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
--- a rate or a group_limit of its own.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The planner inlines this function, so the caller's settings apply.
-create or replace function _has_group_limits(queue_id bigint)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-      select from queue_option o
-      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit')
-    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id)
-$$;
-
-comment on function _has_group_limits is 'Private: returns one row, which is true if a group of the queue may be paused, or have a rate or a group_limit of its own.';
 
 -- _has_parked_jobs: returns one row, which is true if jobs of a group are parked for a slot.
 --
@@ -6840,8 +6826,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
-  limited constant boolean := (select * from _has_group_limits(target.id));
-  slots integer := target.group_limit;
+  slots integer;
   held boolean;
   changed boolean := false;
   backlog_key text;
@@ -6855,20 +6840,18 @@ declare
   locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
-  for backlog_key, large in
-    select * from _backlogged_groups(target, n, tail, clock)
+  for backlog_key, large, slots, held in
+    select g.group_key, g.large, l.slots, l.held_until is not null
+    from _backlogged_groups(target, n, tail, clock) g
+    cross join lateral _group_limits(target, g.group_key, clock) l
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
-    if limited then
-      select l.slots, l.held_until is not null into slots, held
-      from _group_limits(target, backlog_key, clock) l;
-      if held then
-        continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
-        locks_left := locks_left - 1;
-        changed := _hold_group(target, backlog_key, n) or changed;
-        continue;
-      end if;
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
     end if;
     holders := _slot_holders(target.id, backlog_key, clock);
     excess := '{}';
@@ -9130,12 +9113,14 @@ $$;
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
 -- _apply_group_limits: updates the locked groups after a round of a claim has leased its jobs.
--- `candidates` has the ids of the jobs that the round tried to lease at `clock`.
+-- `started` has the group of each attempt that began at `clock`.
 --
--- Locks:  as _record_group_starts, _hold_group and _unpark_group_jobs. The caller holds the group
---         locks, so no other claim can have leased a candidate.
+-- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
+--         _unpark_group_jobs. The caller holds the group locks.
 -- Raises: nothing.
--- Notes:  1. Count the attempts that started.
+-- Notes:  1. Count the attempts. Those in the same hundredth of the interval share a bucket, and
+--            count until the last of them stops counting. The buckets stay in ascending order if
+--            the clock is set back.
 --         2. Hold the groups that are paused or exhausted, within a budget of about 1,000 jobs.
 --         3. Unpark jobs of the others. After a hold, only one job of a group is in its lane, and
 --            the remaining slots must not wait until that job ends.
@@ -9145,7 +9130,7 @@ comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the wai
 create or replace function _apply_group_limits(
   target queue,
   groups text[],
-  candidates bigint[],
+  started text[],
   clock timestamptz,
   out changed boolean,
   out crowded boolean
@@ -9159,29 +9144,50 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  started constant text[] := array(
-    select j.group_key from job j
-    where j.id = any (candidates) and j.lease_until is not null and j.group_key = any (groups));
   held text[];
+  others text[];
   free loose_end[];
   key text;
 begin
   changed := false;
   crowded := false;
   -- test point: record group starts
-  perform _record_group_starts(target, started, clock) where started <> '{}';
-  select array_agg(g.key) filter (where l.held_until is not null),
-    array_agg(_slot_item(target.id, g.key)) filter (where case
-      when l.held_until is null and (select * from _has_parked_jobs(target.id, g.key))
-      then _free_slots(target, g.key) > 0 end)
-  into held, free
-  from unnest(groups) g (key)
-  cross join lateral _group_limits(target, g.key, clock) l
-  where g.key <> all (started)
-    or coalesce((
-      select s.group_limit from group_setting s where s.queue_id = target.id and s.group_key = g.key
-    ), target.group_limit) > 1;
+  with state as materialized (
+    select g.key, l.*, cardinality(array_positions(coalesce(started, '{}'), g.key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(groups) g (key)
+    cross join lateral _group_limits(target, g.key, clock) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.key) filter (where s.allowance <= s.n),
+    array_agg(s.key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
 
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
   foreach key in array coalesce(held, '{}') loop
     if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
       changed := true;
@@ -9197,7 +9203,7 @@ begin
 end
 $$;
 
-comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `candidates` has the ids of the jobs that the round tried to lease at `clock`.';
+comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 -- _has_queued_jobs: returns whether a group has a due job that is neither parked nor a holder.
 --
@@ -9228,55 +9234,6 @@ end
 $$;
 
 comment on function _has_queued_jobs is 'Private: returns whether a group has a due job that is neither parked nor a holder.';
-
--- _record_group_starts: counts the attempts that began at `clock` towards the rates of their
--- groups. `keys` has the group of each attempt.
---
--- Locks:  the previous rows of group_throttle (SKIP LOCKED). The caller holds the group locks.
--- Raises: nothing.
--- Notes:  Starts in the same hundredth of the interval share a bucket, and count until the last of
---         them stops counting. The buckets stay in ascending order if the clock is set back.
-create or replace function _record_group_starts(target queue, keys text[], clock timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  with started as materialized (
-    select g.key, g.n, l.rate_interval, l.usage, t.counted_until, t.started_at, t.starts,
-      coalesce(width_bucket(clock - l.rate_interval, t.started_at), 0) + 1 as first,
-      cardinality(t.starts) as last,
-      t.started_at[cardinality(t.starts)] >= date_bin(
-        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
-    from (select k.key, count(*)::integer as n from unnest(keys) k (key) group by k.key) g
-    cross join lateral _group_limits(target, g.key, clock) l
-    left join lateral (select * from group_throttle x where x.ctid = l.usage offset 0) t on true
-    where l.rate_limit is not null
-  ), superseded as (
-    delete from group_throttle t
-    where t.ctid = any (array(
-      select x.ctid from group_throttle x
-      where x.ctid = any (array(select s.usage from started s))
-      for update skip locked))
-  )
-  insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
-  select target.id, s.key,
-    greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
-    case when s.shared
-      then s.started_at[s.first:s.last - 1] || greatest(clock, s.started_at[s.last])
-      else s.started_at[s.first:] || clock end,
-    case when s.shared then s.starts[s.first:s.last - 1] || (s.starts[s.last] + s.n)
-      else s.starts[s.first:] || s.n end
-  from started s;
-end
-$$;
-
-comment on function _record_group_starts is 'Private: counts the attempts that began at `clock` towards the rates of their groups. `keys` has the group of each attempt.';
 
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
@@ -24504,8 +24461,8 @@ comment on function _order_candidates is 'Private: merges ungrouped jobs (free) 
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_candidates, and `groups` has the locked groups.
---         `limited` is the result of _has_group_limits. For each lane, highest priority first:
+-- Notes:  `passed` and `enough` are as in _scan_lanes, and `groups` has the locked groups.
+--         `limited` is as in _scan_lanes. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
@@ -24617,7 +24574,7 @@ $$;
 
 comment on function _rotate_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
--- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_lanes: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
 --         until the transaction ends; as _group_can_start.
@@ -24627,13 +24584,16 @@ comment on function _rotate_candidates is 'Private: returns the ctids of up to n
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
---         A paused or exhausted group is locked with a share of 0, so that the claim holds it.
+--         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
+--         reads the cap only at a group's second job. A paused or exhausted group is locked but not
+--         counted, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
-create or replace function _scan_candidates(
+create or replace function _scan_lanes(
   target queue,
   n integer,
   together boolean,
   round integer,
+  limited boolean,
   out free bigint[],
   out groups text[],
   out shares integer[],
@@ -24653,16 +24613,16 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_groups integer := case when together then 1 else least(n, 250) end;
+  max_scanned bigint := n::bigint + 5000;
   max_stopped constant bigint := 250 + 250 * further;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
-  own queue := target;
-  caps integer[] := array[]::integer[];
+  own queue;
+  caps integer[];
   cap integer := target.group_limit;
-  held integer := 0;
   tail timestamptz;
   stopped integer := 0;
   found bigint := 0::bigint;
@@ -24674,8 +24634,7 @@ begin
   unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated,
-      (select * from _has_group_limits(target.id)) as limited
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
       select distinct l.id
       from lane l
@@ -24698,7 +24657,7 @@ begin
     ) r
   loop
     if ready.runs then
-      if ready.limited then
+      if limited then
         continue when exists (
           select from group_setting s
           where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
@@ -24717,13 +24676,17 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
-      if ready.limited and idx is null then
-        select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
-        from _group_limits(target, ready.group_key, clock) l;
+      if limited then
+        own := target;
+        cap := caps[idx];
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
       end if;
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(own, ready.group_key, tail) then
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;
@@ -24733,33 +24696,40 @@ begin
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
-        caps := caps || cap;
-        shares := shares || least(cap, 1);
-        found := found + least(cap, 1);
-        held := held + (cap = 0)::integer;
-      elsif shares[idx] < caps[idx] then
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
         shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
         -- The group has reached its limit, or another claim holds its lock.
         busy := busy || ready.key;
       end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, 250);
+            max_scanned := n::bigint + 1000;
+          end if;
+        end if;
+      end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= least(max_groups + held, 250)
-      or scanned >= n::bigint + case held when 0 then 5000 else 1000 end;
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
   end loop;
-  enough := found >= wanted
-    or cardinality(groups) >= least(max_groups + held, 250)
-    or stopped = max_stopped;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
 end
 $$;
 
-comment on function _scan_candidates is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+comment on function _scan_lanes is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
 -- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_candidates or _rotate_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps and _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
@@ -24771,9 +24741,10 @@ comment on function _scan_candidates is 'Private: scans a queue in claim order u
 --         claim_group is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
---         _scan_candidates. `more` means that another round may find further jobs.
---         If the queue has group limits, the caller must pass `groups` and `ids` to
---         _apply_group_limits. They are null otherwise.
+--         _scan_lanes. `more` means that another round may find further jobs.
+--         If a group of the queue may be paused or have a rate or limits of its own, `groups` has
+--         the locked groups, and `ids` and `keys` the ids and groups of the candidates. The caller
+--         must then call _apply_group_limits.
 create or replace function _select_grouped(
   target queue,
   n integer,
@@ -24788,27 +24759,29 @@ create or replace function _select_grouped(
   out enough boolean,
   out more boolean,
   out groups text[],
-  out ids bigint[]
+  out ids bigint[],
+  out keys text[]
 )
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
   front record;
   within record;
-  limited boolean;
   several boolean := target.group_limit > 1;
   shares integer[];
   ungrouped bigint[];
   tail timestamptz;
 begin
-  select l.limited, rotate or round = 1 and exists (
-    select from queue_option o
-    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
-  into limited, rotate
-  from _has_group_limits(target.id) l (limited);
-  if rotate then
+  if rotate or round = 1 and 'group_order' = any (features) then
+    rotate := true;
     front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
@@ -24817,7 +24790,7 @@ begin
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_candidates(target, n, together, round);
+    front := _scan_lanes(target, n, together, round, limited);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
@@ -24866,7 +24839,8 @@ begin
   enough := front.enough;
   if limited then
     groups := front.groups;
-    ids := array(select j.id from job j where j.ctid = any (candidates));
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
   end if;
 end
 $$;
@@ -25333,7 +25307,13 @@ begin
 
     get diagnostics taken = row_count;
     if chosen.groups is not null then
-      applied := _apply_group_limits(target, chosen.groups, chosen.ids, chosen.clock);
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _apply_group_limits(target, chosen.groups, chosen.keys, chosen.clock);
       chosen.enough := chosen.enough and not applied.changed;
       chosen.more := chosen.more or applied.changed;
       -- A backlog that is not yet parked would hide the other groups from a scan.

@@ -40,12 +40,14 @@ ENQUEUES = {
     "pgmq, all arguments": send(", null, clock_timestamp()"),
 }
 TEN_KEYS = ", dedup_keys => '{a,b,c,d,e,f,g,h,i,j}'"
+TEN_GROUPS = ", group_keys => '{a,b,c,d,e,f,g,h,i,j}'"
 HELD = {
     "plain": lifecycle(enqueue_many(10), claim(10)),
     "rate_limit": lifecycle(
         enqueue_many(10), claim(10, ", rate_limit => 10000, rate_interval => '100 ms'")
     ),
     "max_running": lifecycle(enqueue_many(10), claim(10, ", max_running => 100")),
+    "rates of ten groups": lifecycle(enqueue_many(10, TEN_GROUPS), claim(10, sql.GROUP_RATE)),
     "ten reused dedup keys": lifecycle(enqueue_many(10, TEN_KEYS), claim(10)),
 }
 CLAIMERS = {f"{n} claimers": replace(claim(10), clients=n) for n in (100, 8)}
@@ -208,6 +210,24 @@ SCENARIOS = [
         Row("round robin: claim and ack of 10 in 10,000 groups", "round_robin", "fifo", 0.8),
         replace(claim(10, sql.ROUND_ROBIN), fill=enqueue_many(1000, GROUP_KEYS), clients=1),
         replace(claim(10), fill=enqueue_many(1000, GROUP_KEYS), clients=1),
+        long=True,
+    ),
+    _pair(
+        "group-rate",
+        Row("claim and ack of 10 in 10,000 groups with a rate", "rate", "no rate", 0.7),
+        replace(claim(10, sql.GROUP_RATE), fill=enqueue_many(1000, GROUP_KEYS), clients=1),
+        replace(claim(10), fill=enqueue_many(1000, GROUP_KEYS), clients=1),
+        long=True,
+    ),
+    Scenario(
+        "held-group",
+        sql.delay_behind_held_group,
+        [
+            Row(f"{order}: start behind 100,000 throttled jobs", order, f"{order}, empty", 1.5)
+            for order in sql.GROUP_ORDERS
+        ],
+        unit="ms",
+        lower_is_better=True,
         long=True,
     ),
     Scenario(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from contextlib import ExitStack
 from statistics import median
@@ -14,6 +15,8 @@ from bench.harness.server import Server
 SLICE = 0.1
 CONTROL = "no snapshot"
 ROUND_ROBIN = """, options => '{"group_order": "round_robin"}'"""
+GROUP_RATE = """, options => '{"group_rate_limit": 100000}'"""
+GROUP_ORDERS = ("fifo", "round_robin")
 
 
 def throughput(
@@ -95,6 +98,34 @@ def new_group_delay(server: Server, scale: float) -> Round:
                 seconds.append(time.monotonic() - start)
         result[f"behind {size:,} jobs"] = 1000 * median(seconds)
     return result
+
+
+def delay_behind_held_group(server: Server, scale: float) -> Round:
+    """Return the median milliseconds from an enqueue to the claim, beside a throttled backlog."""
+    fill = enqueue_many(1000, ", group_keys => array_fill('large'::text, '{1000}')")
+    run = b"select pgq_sql.ack(job_id, token) from pgq_sql.claim('bench', 'w')"
+    with ExitStack() as stack:
+        sessions = {}
+        for order in GROUP_ORDERS:
+            options = {"group_order": order, "group_rate_limit": 1, "group_rate_interval": "1 h"}
+            load = claim(1, f", options => '{json.dumps(options)}'")
+            for name, batches in ((order, max(1, round(100 * scale))), (f"{order}, empty", 0)):
+                database = stack.enter_context(server.database(load.schema()))
+                conn = sessions[name] = stack.enter_context(database.connect())
+                for _ in range(batches):
+                    conn.execute(fill.script.encode())
+                # Claims park the backlog, as an idle worker's would.
+                while conn.execute("select pgq_sql.next_run_at('bench') < now()").fetchall()[0][0]:
+                    conn.execute(run)
+        seconds: dict[str, list[float]] = {name: [] for name in sessions}
+        for tenant in range(200):
+            for name, conn in shuffled(sessions.items()):
+                conn.execute("select pgq_sql.enqueue('bench', group_key => %s)", (str(tenant),))
+                start = time.monotonic()
+                while not conn.execute(run).fetchall():
+                    pass
+                seconds[name].append(time.monotonic() - start)
+    return {name: 1000 * median(each) for name, each in seconds.items()}
 
 
 def wal_per_job(loads: dict[str, Load], server: Server, scale: float) -> Round:

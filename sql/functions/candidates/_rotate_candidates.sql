@@ -3,8 +3,8 @@
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_candidates, and `groups` has the locked groups.
---         `limited` is the result of _has_group_limits. For each lane, highest priority first:
+-- Notes:  `passed` and `enough` are as in _scan_lanes, and `groups` has the locked groups.
+--         `limited` is as in _scan_lanes. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000

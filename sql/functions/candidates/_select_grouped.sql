@@ -1,6 +1,6 @@
 -- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_candidates or _rotate_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps and _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
@@ -12,9 +12,10 @@
 --         claim_group is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
---         _scan_candidates. `more` means that another round may find further jobs.
---         If the queue has group limits, the caller must pass `groups` and `ids` to
---         _apply_group_limits. They are null otherwise.
+--         _scan_lanes. `more` means that another round may find further jobs.
+--         If a group of the queue may be paused or have a rate or limits of its own, `groups` has
+--         the locked groups, and `ids` and `keys` the ids and groups of the candidates. The caller
+--         must then call _apply_group_limits.
 create or replace function _select_grouped(
   target queue,
   n integer,
@@ -29,27 +30,29 @@ create or replace function _select_grouped(
   out enough boolean,
   out more boolean,
   out groups text[],
-  out ids bigint[]
+  out ids bigint[],
+  out keys text[]
 )
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
   front record;
   within record;
-  limited boolean;
   several boolean := target.group_limit > 1;
   shares integer[];
   ungrouped bigint[];
   tail timestamptz;
 begin
-  select l.limited, rotate or round = 1 and exists (
-    select from queue_option o
-    where o.queue_id = target.id and o.name = 'group_order' and o.value = '"round_robin"')
-  into limited, rotate
-  from _has_group_limits(target.id) l (limited);
-  if rotate then
+  if rotate or round = 1 and 'group_order' = any (features) then
+    rotate := true;
     front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
@@ -58,7 +61,7 @@ begin
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_candidates(target, n, together, round);
+    front := _scan_lanes(target, n, together, round, limited);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
@@ -107,7 +110,8 @@ begin
   enough := front.enough;
   if limited then
     groups := front.groups;
-    ids := array(select j.id from job j where j.ctid = any (candidates));
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
   end if;
 end
 $$;

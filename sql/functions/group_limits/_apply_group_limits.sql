@@ -1,10 +1,12 @@
 -- _apply_group_limits: updates the locked groups after a round of a claim has leased its jobs.
--- `candidates` has the ids of the jobs that the round tried to lease at `clock`.
+-- `started` has the group of each attempt that began at `clock`.
 --
--- Locks:  as _record_group_starts, _hold_group and _unpark_group_jobs. The caller holds the group
---         locks, so no other claim can have leased a candidate.
+-- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
+--         _unpark_group_jobs. The caller holds the group locks.
 -- Raises: nothing.
--- Notes:  1. Count the attempts that started.
+-- Notes:  1. Count the attempts. Those in the same hundredth of the interval share a bucket, and
+--            count until the last of them stops counting. The buckets stay in ascending order if
+--            the clock is set back.
 --         2. Hold the groups that are paused or exhausted, within a budget of about 1,000 jobs.
 --         3. Unpark jobs of the others. After a hold, only one job of a group is in its lane, and
 --            the remaining slots must not wait until that job ends.
@@ -14,7 +16,7 @@
 create or replace function _apply_group_limits(
   target queue,
   groups text[],
-  candidates bigint[],
+  started text[],
   clock timestamptz,
   out changed boolean,
   out crowded boolean
@@ -28,29 +30,50 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  started constant text[] := array(
-    select j.group_key from job j
-    where j.id = any (candidates) and j.lease_until is not null and j.group_key = any (groups));
   held text[];
+  others text[];
   free loose_end[];
   key text;
 begin
   changed := false;
   crowded := false;
   -- test point: record group starts
-  perform _record_group_starts(target, started, clock) where started <> '{}';
-  select array_agg(g.key) filter (where l.held_until is not null),
-    array_agg(_slot_item(target.id, g.key)) filter (where case
-      when l.held_until is null and (select * from _has_parked_jobs(target.id, g.key))
-      then _free_slots(target, g.key) > 0 end)
-  into held, free
-  from unnest(groups) g (key)
-  cross join lateral _group_limits(target, g.key, clock) l
-  where g.key <> all (started)
-    or coalesce((
-      select s.group_limit from group_setting s where s.queue_id = target.id and s.group_key = g.key
-    ), target.group_limit) > 1;
+  with state as materialized (
+    select g.key, l.*, cardinality(array_positions(coalesce(started, '{}'), g.key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(groups) g (key)
+    cross join lateral _group_limits(target, g.key, clock) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.key) filter (where s.allowance <= s.n),
+    array_agg(s.key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
 
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
   foreach key in array coalesce(held, '{}') loop
     if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
       changed := true;

@@ -5,7 +5,8 @@
 -- Notes:  `allowance` is the number of attempts that may start now, or null without a rate or
 --         pause. If it is 0, the group is *held*, and no attempt can start before `held_until`.
 --         `rate_limit` is null if the group has no rate. `usage` is the current row of
---         group_throttle. Older rows belong to _sweep_group_limits.
+--         group_throttle, and the columns after it have that row's buckets that still count. Rows
+--         that stopped counting a minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_limits(target queue, key text, clock timestamptz)
 returns table (
@@ -15,16 +16,20 @@ returns table (
   paused_until timestamptz,
   allowance integer,
   held_until timestamptz,
-  usage tid
+  usage tid,
+  counted_until timestamptz,
+  started_at timestamptz[],
+  starts integer[]
 )
 language sql
 stable
 as $$
   select l.slots, l.rate_limit, l.rate_interval, l.paused_until,
-    case when l.paused_until is not null or u.starts >= l.rate_limit then 0
-      else l.rate_limit - coalesce(u.starts, 0) end,
-    greatest(l.paused_until, case when u.starts >= l.rate_limit then u.first + l.rate_interval end),
-    u.ctid
+    case when l.paused_until is not null or u.total >= l.rate_limit then 0
+      else l.rate_limit - coalesce(u.total, 0) end,
+    greatest(
+      l.paused_until, case when u.total >= l.rate_limit then u.started_at[1] + l.rate_interval end),
+    u.ctid, u.counted_until, u.started_at, u.starts
   from (
     select coalesce(s.group_limit, (target).group_limit) as slots,
       nullif(coalesce(s.rate_limit, (
@@ -42,10 +47,10 @@ as $$
     offset 0
   ) l
   left join lateral (
-    select t.ctid, t.started_at[t.idx] as first,
-      (select sum(n)::integer from unnest(t.starts[t.idx:]) n) as starts
+    select t.ctid, t.counted_until, t.started_at[t.idx:] as started_at, t.starts[t.idx:] as starts,
+      (select sum(n)::integer from unnest(t.starts[t.idx:]) n) as total
     from (
-      select x.ctid, x.started_at, x.starts,
+      select x.ctid, x.counted_until, x.started_at, x.starts,
         width_bucket(clock - l.rate_interval, x.started_at) + 1 as idx
       from group_throttle x
       where l.rate_limit is not null

@@ -31,8 +31,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
-  limited constant boolean := (select * from _has_group_limits(target.id));
-  slots integer := target.group_limit;
+  slots integer;
   held boolean;
   changed boolean := false;
   backlog_key text;
@@ -46,20 +45,18 @@ declare
   locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
-  for backlog_key, large in
-    select * from _backlogged_groups(target, n, tail, clock)
+  for backlog_key, large, slots, held in
+    select g.group_key, g.large, l.slots, l.held_until is not null
+    from _backlogged_groups(target, n, tail, clock) g
+    cross join lateral _group_limits(target, g.group_key, clock) l
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
-    if limited then
-      select l.slots, l.held_until is not null into slots, held
-      from _group_limits(target, backlog_key, clock) l;
-      if held then
-        continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
-        locks_left := locks_left - 1;
-        changed := _hold_group(target, backlog_key, n) or changed;
-        continue;
-      end if;
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
     end if;
     holders := _slot_holders(target.id, backlog_key, clock);
     excess := '{}';

@@ -1,4 +1,4 @@
--- _scan_candidates: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_lanes: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
 --         until the transaction ends; as _group_can_start.
@@ -8,13 +8,16 @@
 --         whether the scan reached its target (enough). `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
---         A paused or exhausted group is locked with a share of 0, so that the claim holds it.
+--         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
+--         reads the cap only at a group's second job. A paused or exhausted group is locked but not
+--         counted, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
-create or replace function _scan_candidates(
+create or replace function _scan_lanes(
   target queue,
   n integer,
   together boolean,
   round integer,
+  limited boolean,
   out free bigint[],
   out groups text[],
   out shares integer[],
@@ -34,16 +37,16 @@ declare
   clock constant timestamptz := _now();
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups constant integer := case when together then 1 else least(n, 250) end;
+  max_groups integer := case when together then 1 else least(n, 250) end;
+  max_scanned bigint := n::bigint + 5000;
   max_stopped constant bigint := 250 + 250 * further;
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
   idx integer;
-  own queue := target;
-  caps integer[] := array[]::integer[];
+  own queue;
+  caps integer[];
   cap integer := target.group_limit;
-  held integer := 0;
   tail timestamptz;
   stopped integer := 0;
   found bigint := 0::bigint;
@@ -55,8 +58,7 @@ begin
   unevaluated := array[]::bigint[];
   passed := 0;
   for ready in
-    select r.id, r.group_key, r.key, r.runs, r.unevaluated,
-      (select * from _has_group_limits(target.id)) as limited
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
       select distinct l.id
       from lane l
@@ -79,7 +81,7 @@ begin
     ) r
   loop
     if ready.runs then
-      if ready.limited then
+      if limited then
         continue when exists (
           select from group_setting s
           where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
@@ -98,13 +100,17 @@ begin
       passed := passed + 1;
     else
       idx := array_position(keys, ready.key);
-      if ready.limited and idx is null then
-        select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
-        from _group_limits(target, ready.group_key, clock) l;
+      if limited then
+        own := target;
+        cap := caps[idx];
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
       end if;
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
-        if not _group_can_start(own, ready.group_key, tail) then
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
           busy := busy || ready.key;
           stopped := stopped + 1;
           exit when stopped = max_stopped;
@@ -114,24 +120,31 @@ begin
       if idx is null and pg_try_advisory_xact_lock(ready.key) then
         keys := keys || ready.key;
         groups := groups || ready.group_key;
-        caps := caps || cap;
-        shares := shares || least(cap, 1);
-        found := found + least(cap, 1);
-        held := held + (cap = 0)::integer;
-      elsif shares[idx] < caps[idx] then
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
         shares[idx] := shares[idx] + 1;
         found := found + 1;
       else
         -- The group has reached its limit, or another claim holds its lock.
         busy := busy || ready.key;
       end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, 250);
+            max_scanned := n::bigint + 1000;
+          end if;
+        end if;
+      end if;
     end if;
     exit when found >= wanted
-      or cardinality(groups) >= least(max_groups + held, 250)
-      or scanned >= n::bigint + case held when 0 then 5000 else 1000 end;
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
   end loop;
-  enough := found >= wanted
-    or cardinality(groups) >= least(max_groups + held, 250)
-    or stopped = max_stopped;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
 end
 $$;
