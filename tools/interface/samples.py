@@ -64,6 +64,16 @@ JOBS = r"""
     select enqueue('mails', 'null', run_at => '2100-01-01Z');
     select enqueue('mails', '[12345678901234567.890, true, "é😀\\"]', headers => '{"h": null}');
 
+    -- A paused group with a postponed and a parked job, and a group that has used its rate.
+    select create_queue('tenants', group_limit => unlimited(),
+      options => '{"group_rate_limit": 100, "group_rate_interval": "1 min"}');
+    select pause_group('tenants', 'paused'), pause_group('tenants', 'idle', '2100-01-01Z'),
+      set_group_limits('tenants', 'slow', 2, 1, '36500 days'),
+      set_group_limits('tenants', 'exempt', rate_limit => unlimited());
+    select enqueue('tenants', to_jsonb(k), group_key => k)
+    from unnest('{paused,paused,slow,slow}'::text[]) k;
+    select ack(job_id, token) from claim('tenants', 'w', 4);
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

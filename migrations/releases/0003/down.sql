@@ -10,6 +10,17 @@ end $$;
 -- Release 0002 has no value for an unlimited group.
 update queue set group_limit = 10000 where group_limit > 10000;
 
+-- Nor does it have pauses, rates or own limits of groups. Their jobs must not stay postponed.
+do $$
+declare
+  limited constant bigint[] := array(
+    select queue_id from group_setting union select queue_id from postponed_job);
+begin
+  delete from group_setting;
+  delete from queue_option where name in ('group_rate_limit', 'group_rate_interval');
+  perform _wake_groups(q, null) from queue q where q.id = any (limited) and q.current;
+end $$;
+
 -- At the next downgrade.
 drop table if exists
   attempt_start, custom_lease, group_setting, group_sweep, group_throttle, moved_jobs,

@@ -138,6 +138,8 @@ create table if not exists remote_subscription (
 create index if not exists remote_subscription_words on remote_subscription ((pattern || '.'));
 
 -- Release 0002 has not kept these rows up to date since the downgrade.
+delete from group_setting;
+delete from group_throttle;
 delete from remote_subscription;
 delete from schedule_declaration;
 delete from schedule_owner;

@@ -38,7 +38,9 @@ begin
     select j.id
     from (select * from unnest(postponed) u order by u.job_id) p
     cross join lateral (
-      select x.id from job x where x.id = p.job_id and x.run_at = p.run_at for no key update
+      select x.id from job x
+      where x.id = p.job_id and x.run_at = p.run_at and x.resume_at < x.run_at
+      for no key update
     ) j);
   if ids <> '{}' then
     stamp := _register_job_lanes(ids);

@@ -16,7 +16,7 @@ declare
   items loose_end[];
 begin
   update job j
-  set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
+  set resume_at = case when _own_run_at(j) > _now() and j.run_at < 'infinity' then j.run_at
       else coalesce(j.resume_at, j.run_at) end,
     run_at = 'infinity',
     turn = case when j.turn is not null then _turn_queued() end,

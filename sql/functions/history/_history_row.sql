@@ -15,7 +15,7 @@ as $$
   select
     e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
     case when e.attempt > 1 and e.lease_until is not null then e.run_at
-      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then _own_run_at(e)
       else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,

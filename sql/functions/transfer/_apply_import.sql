@@ -1,7 +1,7 @@
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
 -- Locks:  as _import_queues, _import_external_ids, _import_keys and _import_live_jobs.
--- Raises: as _check_import, _import_queues, _import_external_ids and _import_keys.
+-- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids and _import_keys.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -30,6 +30,7 @@ begin
   group by u.id
   order by u.id;
   existing := _import_queues();
+  perform _import_groups(existing);
   perform _import_external_ids();
   perform _import_keys();
 

@@ -42,6 +42,12 @@ begin
   group by l.fields ->> 'queue', l.fields ->> 'external_id'
   having count(*) > 1
   union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type in ('group_setting', 'group_starts')
+  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  having count(*) > 1
+  union all
   select max(v.line), 'the queue has two current versions'
   from versions v
   where v.current
@@ -62,7 +68,7 @@ begin
   where case
     when l.id is not null then (l.fields ->> 'queue') is distinct from
       (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
-    when l.type in ('dedup_key', 'external_id', 'unpark') then
+    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
       l.fields ->> 'queue' not in (select v.name from versions v where v.current)
   end
   order by 1

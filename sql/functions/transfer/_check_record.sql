@@ -13,6 +13,7 @@ declare
     || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
   q queue;
   j job;
+  t group_throttle;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -57,7 +58,25 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
+      -- The id belongs to the source. Here it may name a queue with other groups.
+      q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
+    when 'group_setting' then
+      perform jsonb_populate_record(null::group_setting, given);
+    when 'group_starts' then
+      t := jsonb_populate_record(t, given);
+      perform _require_group_key(t.group_key);
+      if (array_ndims(t.starts) = 1 and 0 < all (t.starts)
+        and (select sum(n) from unnest(t.starts) n) <= unlimited()) is not true
+      then
+        raise exception 'field "starts" must be a list of positive integers'
+          using errcode = '22023', detail = format('Their sum can be at most %s.', unlimited());
+      elsif cardinality(t.started_at) <> cardinality(t.starts) or t.started_at <> array(
+        select u.at from unnest(t.started_at) u (at) where isfinite(u.at) order by u.at)
+      then
+        raise exception 'field "started_at" must have one ascending time for each of "starts"'
+          using errcode = '22023';
+      end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
         '{failed,max attempts exceeded,expired,parent died,queue dropped}');

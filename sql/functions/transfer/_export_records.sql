@@ -6,6 +6,7 @@
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
 --         error record; see _import_expired_leases. Release 0002 would reject a new field.
+--         A postponed job is exported as due. The first claim after the import holds its group.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -24,6 +25,7 @@ declare
   names constant jsonb := (
     select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
   crossing text;
+  described bigint[];
 begin
   -- A queue can be named twice.
   queue_ids := array(select distinct unnest(queue_ids));
@@ -45,24 +47,48 @@ begin
       using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
   end if;
 
+  described := array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+    )
+    table needed);
   return query
-  with recursive needed (id) as (
-    select unnest(queue_ids)
-    union
-    select q.dead_letter_queue_id
-    from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
-  )
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current)))::text
-  from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+  from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
+
+  return query
+  select _to_record('group_setting', q.name, to_jsonb(s)
+    || jsonb_build_object('paused_until', p.until))::text
+  from (select * from queue v where v.id = any (described) offset 0) q
+  cross join lateral (
+    select * from group_setting k where k.queue_id = q.id and q.current offset 0) s
+  cross join lateral (select case when s.paused_until > clock then s.paused_until end) p (until)
+  where num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval, p.until) > 0
+  order by q.name, s.group_key;
+
+  return query
+  select distinct on (n.id, t.group_key)
+    _to_record('group_starts', names ->> n.id::text, to_jsonb(t) - 'counted_until')::text
+  from unnest(queue_ids) n (id)
+  cross join lateral (select v from queue v where v.id = n.id and v.current offset 0) q (target)
+  cross join lateral (select * from group_throttle k where k.queue_id = n.id offset 0) t
+  cross join lateral _group_limits(q.target, t.group_key, clock) l
+  where l.rate_limit is not null and t.started_at[cardinality(t.starts)] > clock - l.rate_interval
+  order by n.id, t.group_key, t.counted_until desc;
 
   -- The subqueries sort rows instead of their longer records.
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
+      else '{}' end
     || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from (

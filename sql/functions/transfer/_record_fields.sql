@@ -16,6 +16,8 @@ begin
     values
       ('header', null::regclass, '{format,version}'::text[]),
       ('queue', 'queue', '{queue,options}'),
+      ('group_setting', 'group_setting', '{queue}'),
+      ('group_starts', null, '{queue,group_key,started_at,starts}'),
       ('job', 'job', '{queue,priority}'),
       ('dead_job', 'dead_job', '{queue}'),
       ('done_job', 'done_job', '{queue}'),

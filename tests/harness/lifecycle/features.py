@@ -3,6 +3,9 @@
 from datetime import UTC, datetime
 
 from harness.lifecycle.cell import BACKOFF, DAY, HOUR, LEASE, MINUTE, SECOND
+from pgq_sql import UNLIMITED
+
+GROUP_SETTINGS = "select from pgq_sql.group_settings where queue = %s"
 
 
 class Feature:
@@ -174,6 +177,71 @@ class Blocking(Group):
             assert cell.run_rounds() == ""
             assert cell.client.unblock_group(cell.q, "g") == 1
         super().check(cell, expected)
+
+
+class Held(Group):
+    """The group is paused, and a claim has postponed the job. It starts when the pause ends."""
+
+    def hold(self, cell):
+        assert cell.client.pause_group(cell.q, "g")
+
+    def lift(self, cell):
+        assert cell.client.resume_group(cell.q, "g")
+
+    def after_enqueue(self, cell):
+        super().after_enqueue(cell)
+        self.hold(cell)
+        assert (cell.run_round(), cell.state("c")) == ([], "waiting")
+
+    def before_claim(self, cell):
+        assert cell.run_round() == []
+        self.lift(cell)
+
+    def check(self, cell, expected):
+        if not expected.claims and cell.rows(GROUP_SETTINGS, cell.q):
+            self.before_claim(cell)
+        else:
+            assert expected.claims or expected.fate == "removed"
+        super().check(cell, expected)
+
+
+class ParkedInHeld(Held):
+    """The job is parked behind the postponed job "p"."""
+
+    def before_enqueue(self, cell):
+        cell.add("p", **self.job)
+
+    def before_claim(self, cell):
+        super().before_claim(cell)
+        if cell.job("p"):
+            assert cell.run_round() == ["p"]
+
+
+class Exhausted(Held):
+    """The job "p" has used the rate of the group. The job starts when the group is exempted."""
+
+    def before_enqueue(self, cell):
+        cell.add("p", **self.job)
+        assert cell.run_round() == ["p"]
+
+    def hold(self, cell):
+        assert cell.client.set_group_limits(cell.q, "g", rate_interval=DAY)
+
+    def lift(self, cell):
+        assert cell.client.set_group_limits(cell.q, "g", rate_limit=UNLIMITED)
+
+    def check(self, cell, expected):
+        if not cell.rows(GROUP_SETTINGS, cell.q):  # The queue was dropped.
+            assert (expected.fate, cell.run_rounds()) == ("removed", "")
+        else:
+            super().check(cell, expected)
+
+
+class OwnLimit(Group):
+    """The group has more slots than the queue's group_limit."""
+
+    def before_enqueue(self, cell):
+        assert cell.client.set_group_limits(cell.q, "g", group_limit=self.limit)
 
 
 class Limited(Feature):
@@ -423,6 +491,12 @@ FEATURES = {
     "group of 1": Group(1, group_key="g"),
     "group of 3": Group(3, {"group_limit": 3}, group_key="g"),
     "group backlog": Backlog(1, group_key="g"),
+    "postponed": Held(1, group_key="g"),
+    "parked in a paused group": ParkedInHeld(1, group_key="g"),
+    "exhausted group": Exhausted(
+        1, {"options": {"group_rate_limit": 1, "group_rate_interval": "1 h"}}, group_key="g"
+    ),
+    "own group limit": OwnLimit(3, group_key="g"),
     "round robin": Group(1, {"options": {"group_order": "round_robin"}}, group_key="g"),
     "blocking": Blocking(1, {"dead_group": "block"}, group_key="g"),
     "max_running": Limited({"max_running": 1}),

@@ -129,6 +129,23 @@ def suspend_and_resume(cell):
         cell.expected.run_at = cell.expected.run_at if cell.expected.run_at > cell.now else None
 
 
+@operation("pause_group", "pause_group resume_group", slow=True, limits=False)
+@operation("set_group_limits", "set_group_limits", slow=True, limits=True)
+def hold_group(cell, limits):
+    """Hold the group of the job while a claim meets it, and restore the group's settings."""
+    client, key = cell.client, cell.job().group_key or "g"
+    own = next(iter(client.group_settings(cell.q)), None)
+    paused = not client.pause_group(cell.q, key)
+    if cell.job().group_key:
+        assert cell.run_round() == []
+    if limits:
+        assert client.set_group_limits(cell.q, key, rate_limit=7)
+        names = ("group_limit", "rate_limit", "rate_interval")
+        assert client.set_group_limits(cell.q, key, **{n: getattr(own, n, None) for n in names})
+    if not paused:
+        assert client.resume_group(cell.q, key)
+
+
 @operation("claim_group and ack", "claim_group", slow=True, action="ack")
 @operation("claim_group and retry", "claim_group", slow=True, action="retry")
 def claim_group(cell, action):

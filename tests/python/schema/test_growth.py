@@ -54,6 +54,8 @@ BACKGROUND = [
     f"select enqueue_tree(jsonb_build_object('queue', name, 'children', '[{{{{}}}}]'::jsonb))"
     f" from {OTHERS}",
     f"select alter_queue(name, dead_letter_queue => 'o1') from {OTHERS} where name <> 'o1'",
+    f"select set_group_limits(name, 'g', 2, 10), pause_group(name, 'h') from {OTHERS}",
+    f"select pause_group('q', name) from {OTHERS}",
     "insert into passed_over (queue_id, group_key) select id, 'g' from queue where name ~ '^o'",
     f"select enqueue_many('q', {ONES.format('2 * {size}')}, array_fill(1, array[2 * {{size}}]))",
     f"{FAIL} from claim('q', 'w', 2 * {{size}})",
@@ -172,6 +174,9 @@ CALLS = {
     "redrive_queue": "redrive_queue('letters')",
     "discard_dead": ["discard_dead(array[{dead}])", "discard_dead(queue => 'q', n => 5)"],
     "unblock_group": "unblock_group('q', 'blocked')",
+    "pause_group": "pause_group('q', 'g')",
+    "resume_group": "resume_group('q', 'paused')",
+    "set_group_limits": "set_group_limits('q', 'g', 2, 10)",
     "blocked_groups": per_queue("blocked_groups()"),
     "change_jobs": [
         "change_jobs('cancel', '{{\"queue\": \"plain\"}}')",
@@ -218,7 +223,7 @@ CALLS = {
     "set_storage": "set_storage('logged')",
     **{
         name: f"{name}()"
-        for name in ["schema_version", "min_client_version", "shard_number", "_now"]
+        for name in ["schema_version", "min_client_version", "shard_number", "unlimited", "_now"]
     },
 }
 
@@ -239,6 +244,7 @@ def build(conn, size, role):
         select create_queue('q', keep_done => '1 day', dead_group => 'block');
         select create_queue(name) from unnest('{plain,idle,letters}'::text[]) name;
         select create_queue('routed', dead_letter_queue => 'letters'), enqueue('plain');
+        select pause_group('q', 'paused');
         select create_queue('dropped'), drop_queue('dropped');
         select subscribe('t', 'q'), schedule('s', 'q', every => '1 day')""")
     values = {name: conn.execute(query).fetchone()[0] for name, query in JOBS.items()}

@@ -28,6 +28,7 @@ QUEUE_TABLES = {
     "mark",
     "queue_option",
     "group_cursor",
+    "group_setting",
     "group_sweep",
     "throttle",
     "custom_lease",
