@@ -1863,6 +1863,7 @@ create or replace function unlimited()
 returns integer
 language sql
 immutable
+security definer
 return 1000000000;
 
 comment on function unlimited is
@@ -2362,6 +2363,39 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+-- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it where a run_at outlasts the job's wait in its lane, as in a suspension, the
+--         history or an export. _wake_groups cannot undo a postponement there.
+--         A caller that sets a run time moves the position to it, so that time counts as the job's
+--         own even if it equals the end of a pause.
+create or replace function _own_run_at(j job)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if j.resume_at < j.run_at then
+    perform from postponed_job p
+    where (p.queue_id, p.group_key, p.run_at, p.job_id)
+      = (_queue_of(j.lane_id), j.group_key, j.run_at, j.id);
+    if found then
+      return j.resume_at;
+    end if;
+  end if;
+  return j.run_at;
+end
+$$;
+
+comment on function _own_run_at is 'Private: returns the run_at of a job, or its group position if _hold_group has postponed it.';
 
 -- _tombstone: returns link.job_id for a row that only records that on_id has failed.
 --
@@ -5020,7 +5054,7 @@ as $$
   select
     e.id, _queue_of(e.lane_id), _priority_of(e.lane_id), outcome,
     case when e.attempt > 1 and e.lease_until is not null then e.run_at
-      when e.turn = _turn_holds_slot() and e.lease_until is null then e.run_at
+      when e.turn = _turn_holds_slot() and e.lease_until is null then _own_run_at(e)
       else coalesce(e.resume_at, e.run_at) end,
     e.enqueued_at, e.settings, e.token, e.attempt, e.max_attempts, e.worker, e.expires_at,
     e.redrives, e.dedup_key, e.group_key, e.parent_id, e.headers, e.payload, e.progress, result,
@@ -7140,7 +7174,7 @@ declare
   items loose_end[];
 begin
   update job j
-  set resume_at = case when j.run_at > _now() and j.run_at < 'infinity' then j.run_at
+  set resume_at = case when _own_run_at(j) > _now() and j.run_at < 'infinity' then j.run_at
       else coalesce(j.resume_at, j.run_at) end,
     run_at = 'infinity',
     turn = case when j.turn is not null then _turn_queued() end,
@@ -9352,7 +9386,9 @@ begin
     select j.id
     from (select * from unnest(postponed) u order by u.job_id) p
     cross join lateral (
-      select x.id from job x where x.id = p.job_id and x.run_at = p.run_at for no key update
+      select x.id from job x
+      where x.id = p.job_id and x.run_at = p.run_at and x.resume_at < x.run_at
+      for no key update
     ) j);
   if ids <> '{}' then
     stamp := _register_job_lanes(ids);
@@ -20094,7 +20130,7 @@ comment on function _storage_findings is 'Private: returns the findings of docto
 -- _apply_import: imports and deletes the rows of import_line. Returns the result of import_jobs.
 --
 -- Locks:  as _import_queues, _import_external_ids, _import_keys and _import_live_jobs.
--- Raises: as _check_import, _import_queues, _import_external_ids and _import_keys.
+-- Raises: as _check_import, _import_queues, _import_groups, _import_external_ids and _import_keys.
 -- Notes:  New job ids have the order of the old ones, which claims and locks depend on. A job that
 --         is only referred to gets one too, so that the reference cannot name an unrelated job.
 --         A token only has to show whether the job has started; its epoch belongs to the source.
@@ -20123,6 +20159,7 @@ begin
   group by u.id
   order by u.id;
   existing := _import_queues();
+  perform _import_groups(existing);
   perform _import_external_ids();
   perform _import_keys();
 
@@ -20253,6 +20290,12 @@ begin
   group by l.fields ->> 'queue', l.fields ->> 'external_id'
   having count(*) > 1
   union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type in ('group_setting', 'group_starts')
+  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  having count(*) > 1
+  union all
   select max(v.line), 'the queue has two current versions'
   from versions v
   where v.current
@@ -20273,7 +20316,7 @@ begin
   where case
     when l.id is not null then (l.fields ->> 'queue') is distinct from
       (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
-    when l.type in ('dedup_key', 'external_id', 'unpark') then
+    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
       l.fields ->> 'queue' not in (select v.name from versions v where v.current)
   end
   order by 1
@@ -20301,6 +20344,7 @@ declare
     || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
   q queue;
   j job;
+  t group_throttle;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -20345,7 +20389,25 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
+      -- The id belongs to the source. Here it may name a queue with other groups.
+      q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
+    when 'group_setting' then
+      perform jsonb_populate_record(null::group_setting, given);
+    when 'group_starts' then
+      t := jsonb_populate_record(t, given);
+      perform _require_group_key(t.group_key);
+      if (array_ndims(t.starts) = 1 and 0 < all (t.starts)
+        and (select sum(n) from unnest(t.starts) n) <= unlimited()) is not true
+      then
+        raise exception 'field "starts" must be a list of positive integers'
+          using errcode = '22023', detail = format('Their sum can be at most %s.', unlimited());
+      elsif cardinality(t.started_at) <> cardinality(t.starts) or t.started_at <> array(
+        select u.at from unnest(t.started_at) u (at) where isfinite(u.at) order by u.at)
+      then
+        raise exception 'field "started_at" must have one ascending time for each of "starts"'
+          using errcode = '22023';
+      end if;
     when 'dead_job' then
       perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
         '{failed,max attempts exceeded,expired,parent died,queue dropped}');
@@ -20383,6 +20445,7 @@ comment on function _check_record is 'Private: validates the fields of one expor
 --         Every table is read by queue or by job id, so other queues add no work.
 --         An expired lease has lease_until -infinity, and its end is the failed_at of an additional
 --         error record; see _import_expired_leases. Release 0002 would reject a new field.
+--         A postponed job is exported as due. The first claim after the import holds its group.
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -20401,6 +20464,7 @@ declare
   names constant jsonb := (
     select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
   crossing text;
+  described bigint[];
 begin
   -- A queue can be named twice.
   queue_ids := array(select distinct unnest(queue_ids));
@@ -20422,24 +20486,48 @@ begin
       using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
   end if;
 
+  described := array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+    )
+    table needed);
   return query
-  with recursive needed (id) as (
-    select unnest(queue_ids)
-    union
-    select q.dead_letter_queue_id
-    from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
-  )
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current)))::text
-  from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+  from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
+
+  return query
+  select _to_record('group_setting', q.name, to_jsonb(s)
+    || jsonb_build_object('paused_until', p.until))::text
+  from (select * from queue v where v.id = any (described) offset 0) q
+  cross join lateral (
+    select * from group_setting k where k.queue_id = q.id and q.current offset 0) s
+  cross join lateral (select case when s.paused_until > clock then s.paused_until end) p (until)
+  where num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval, p.until) > 0
+  order by q.name, s.group_key;
+
+  return query
+  select distinct on (n.id, t.group_key)
+    _to_record('group_starts', names ->> n.id::text, to_jsonb(t) - 'counted_until')::text
+  from unnest(queue_ids) n (id)
+  cross join lateral (select v from queue v where v.id = n.id and v.current offset 0) q (target)
+  cross join lateral (select * from group_throttle k where k.queue_id = n.id offset 0) t
+  cross join lateral _group_limits(q.target, t.group_key, clock) l
+  where l.rate_limit is not null and t.started_at[cardinality(t.starts)] > clock - l.rate_interval
+  order by n.id, t.group_key, t.counted_until desc;
 
   -- The subqueries sort rows instead of their longer records.
   return query
   select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
     || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
+      else '{}' end
     || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
     || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
   from (
@@ -20673,6 +20761,55 @@ end
 $$;
 
 comment on function _import_external_ids is 'Private: assigns the external ids of an import to their jobs.';
+
+-- _import_groups: applies the pauses, own limits and recent starts of the groups of new queues.
+--
+-- Locks:  as set_group_limits and pause_group.
+-- Raises: 22023 for a value that those functions reject.
+-- Notes:  An existing queue keeps its settings, which include those of its groups.
+--         No start is dated in the future, because the clock of the source may be ahead.
+create or replace function _import_groups(existing bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  given record;
+begin
+  for given in
+    select l.line, q.name, r.group_key, r.group_limit, r.rate_limit, r.rate_interval, r.paused_until
+    from import_line l, jsonb_populate_record(null::group_setting, l.fields) r,
+      _find_queue(l.fields ->> 'queue') q
+    where l.type = 'group_setting' and q.id <> all (existing)
+    order by l.line
+  loop
+    perform set_group_limits(
+      given.name, given.group_key, given.group_limit, given.rate_limit, given.rate_interval);
+    perform pause_group(given.name, given.group_key, given.paused_until)
+    where given.paused_until is not null;
+  end loop;
+
+  insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+  select q.id, r.group_key, least(r.started_at[cardinality(r.starts)], clock) + g.rate_interval,
+    array(select least(u.at, clock) from unnest(r.started_at) u (at)), r.starts
+  from import_line l, jsonb_populate_record(null::group_throttle, l.fields) r,
+    _find_queue(l.fields ->> 'queue') q, _group_limits(q, r.group_key, clock) g
+  where l.type = 'group_starts' and q.id <> all (existing);
+exception when invalid_parameter_value then
+  declare
+    detail text;
+    hint text;
+  begin
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception 'line %: %', given.line, sqlerrm
+      using errcode = '22023', detail = detail, hint = hint;
+  end;
+end
+$$;
+
+comment on function _import_groups is 'Private: applies the pauses, own limits and recent starts of the groups of new queues.';
 
 -- _import_keys: assigns the dedup keys of an import to their jobs.
 --
@@ -20962,6 +21099,8 @@ begin
     values
       ('header', null::regclass, '{format,version}'::text[]),
       ('queue', 'queue', '{queue,options}'),
+      ('group_setting', 'group_setting', '{queue}'),
+      ('group_starts', null, '{queue,group_key,started_at,starts}'),
       ('job', 'job', '{queue,priority}'),
       ('dead_job', 'dead_job', '{queue}'),
       ('done_job', 'done_job', '{queue}'),
@@ -21209,7 +21348,8 @@ $$;
 comment on function import_jobs is
   'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
   'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
-  'created, and existing queues keep their settings. A dead, done or claimed job that its queue '
+  'created, and existing queues keep their settings and those of their groups. '
+  'A dead, done or claimed job that its queue '
   'still has, as after purge_queue, is skipped. The call with the last line returns a count for '
   'each record type, for existing_queue, for released_job and, if jobs were skipped, for '
   'existing_job; other calls return no rows. Errors: 22023, which names the invalid line; JQ004 if '

@@ -7,6 +7,7 @@ create or replace function unlimited()
 returns integer
 language sql
 immutable
+security definer
 return 1000000000;
 
 comment on function unlimited is
