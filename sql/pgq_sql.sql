@@ -21348,12 +21348,11 @@ $$;
 comment on function import_jobs is
   'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
   'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
-  'created, and existing queues keep their settings and those of their groups. '
-  'A dead, done or claimed job that its queue '
-  'still has, as after purge_queue, is skipped. The call with the last line returns a count for '
-  'each record type, for existing_queue, for released_job and, if jobs were skipped, for '
-  'existing_job; other calls return no rows. Errors: 22023, which names the invalid line; JQ004 if '
-  'the dedup key or external id of a live job is in use, or a queue has '
+  'created, and existing queues keep their settings and those of their groups. A dead, done or '
+  'claimed job that its queue still has, as after purge_queue, is skipped. The call with the last '
+  'line returns a count for each record type, for existing_queue, for released_job and, if jobs '
+  'were skipped, for existing_job; other calls return no rows. Errors: 22023, which names the '
+  'invalid line; JQ004 if the dedup key or external id of a live job is in use, or a queue has '
   'another policy; JQ005; 25001 above READ COMMITTED.';
 
 -- _check_move: returns the ids of queues that can be moved to another shard together.

@@ -41,6 +41,9 @@ DYNAMIC_SQL = frozenset(
 # The planner must inline these, which a SET clause prevents. They are not SECURITY DEFINER and run
 # under the search_path of the function that calls them.
 INLINED = [
+    "_group_limits",
+    "_has_group_limits",
+    "_has_parked_jobs",
     "_groups_below",
     "_key_row",
     "_kept_lane",
