@@ -6,7 +6,8 @@ HELD = """
 select create_queue('q', group_limit => unlimited(),
   options => '{"group_rate_limit": 1, "group_rate_interval": "1 day", "max_backlog": 5}')
 select pause_group('q', 'paused'), set_group_limits('q', 'own', 1, 1)
-select enqueue('q', group_key => k) from unnest('{paused,own,rate}'::text[]) k, generate_series(1, 3)
+select enqueue('q', group_key => k)
+  from unnest('{paused,own,rate}'::text[]) k, generate_series(1, 3)
 """
 POP = "select count(*) from pop('q', 100)"
 
