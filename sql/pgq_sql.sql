@@ -6707,7 +6707,7 @@ declare
   tail timestamptz;
   limits record;
   holders bigint[];
-  postponed bigint[] := '{}';
+  postponed bigint[] := '{}'::bigint[];
   waiting bigint;
   had_parked boolean;
   parked boolean;
@@ -9526,7 +9526,7 @@ begin
       using errcode = '22023', detail = format('group_limit = %s', group_limit);
   end if;
   given := row(
-    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null);
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
 
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s

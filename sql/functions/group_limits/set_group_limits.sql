@@ -35,7 +35,7 @@ begin
       using errcode = '22023', detail = format('group_limit = %s', group_limit);
   end if;
   given := row(
-    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null);
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
 
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s

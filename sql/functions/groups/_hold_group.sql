@@ -25,7 +25,7 @@ declare
   tail timestamptz;
   limits record;
   holders bigint[];
-  postponed bigint[] := '{}';
+  postponed bigint[] := '{}'::bigint[];
   waiting bigint;
   had_parked boolean;
   parked boolean;
