@@ -11,8 +11,8 @@ has set another propagator. Names follow OpenTelemetry's messaging conventions.
   producer's span and also links to it. A batch's span starts a new trace and links to the producer
   span of each job.
 
-Any exception other than Retry and Snooze sets the span's status to error. The attribute
-`messaging.pgq_sql.disposition` records an ack, Retry, DeadLetter, Snooze or AbandonLease.
+Any exception other than Retry, Snooze and PauseGroup sets the span's status to error. The attribute
+`messaging.pgq_sql.disposition` records an ack, one of these, DeadLetter or AbandonLease.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from opentelemetry.propagators.textmap import Getter
 from opentelemetry.trace import Link, Span, SpanKind, Status, StatusCode
 from opentelemetry.util.types import AttributeValue
 
-from . import AbandonLease, AsyncClient, Client, DeadLetter, Job, Retry, Snooze
+from . import AbandonLease, AsyncClient, Client, DeadLetter, Job, PauseGroup, Retry, Snooze
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._task_names import shown_task
 from .client._internal import Row
@@ -50,7 +50,7 @@ ATTEMPT = "messaging.pgq_sql.attempt"
 TASK = "messaging.pgq_sql.task"
 """The task name, if all jobs of the span have the same one."""
 DISPOSITION = "messaging.pgq_sql.disposition"
-"""The settlement that the handler requested: ack, retry, dead_letter or snooze."""
+"""The settlement that the handler requested: ack, retry, dead_letter, snooze or pause_group."""
 
 _tracer = trace.get_tracer("pgq_sql", schema_url="https://opentelemetry.io/schemas/1.44.0")
 
@@ -233,6 +233,8 @@ def _disposition(error: BaseException) -> str | None:
     match error:
         case Retry():
             return "retry"
+        case PauseGroup():
+            return "pause_group"
         case Snooze():
             return "snooze"
         case DeadLetter():

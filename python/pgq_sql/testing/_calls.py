@@ -184,9 +184,11 @@ class RunOnWait:
         elif not reason:
             reason = f"it is {job.state} in queue {job.queue}; " + (
                 "pass with_scheduled=True to run it early"
-                if job.state == "scheduled"
+                if job.state == "scheduled" and not worker.with_scheduled
                 else "check the drain's handlers and limit, and that the queue is not paused"
             )
+            if job.group_key is not None:
+                reason += f"; group {job.group_key!r} may also be paused or at its rate limit"
         raise Stalled(f"the wait for job {job_id} cannot end: {reason}")
 
 

@@ -43,7 +43,7 @@ class Drained:
 
     @property
     def released(self) -> int:
-        """The number of runs that raised `Snooze`."""
+        """The number of runs that raised `Snooze` or `PauseGroup`."""
         return self._count("released")
 
     @property
@@ -74,12 +74,13 @@ def drain(
     number of runs. Without a limit, `Runaway` is raised if a job is still ready after 1000 runs.
 
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
-    then continue until the job succeeds or is dead-lettered.
+    then continue until the job succeeds or is dead-lettered. A group's pause that has an end
+    is skipped in the same way. Rate limits and pauses without an end still apply.
 
     A handler's exception settles the job and is recorded in the result. With `reraise=True` it is
-    then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze` or `AbandonLease`.
-    Exceptions that do not derive from `Exception`, such as KeyboardInterrupt and pytest's outcomes,
-    always propagate.
+    then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze`, `PauseGroup` or
+    `AbandonLease`. Exceptions that do not derive from `Exception`, such as KeyboardInterrupt and
+    pytest's outcomes, always propagate.
 
     While a handler waits for another job's result, ready jobs run as in `drain_on_wait`.
 

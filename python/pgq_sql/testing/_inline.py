@@ -37,8 +37,8 @@ from ..worker._internal import (
     log_outcome,
     outcome,
 )
-from ._asserts import every_job
 from ._joined_round_trip import JoinedRoundTrip
+from ._skipping import skip_next_delay
 from ._transactions import Transaction, for_jobs
 
 log = logging.getLogger("pgq_sql.testing")
@@ -127,11 +127,12 @@ class InlineWorker:
             return None if self.closed else self._claim()
 
     def _claim(self) -> HeldJob | None:
+        promoted: set[int] = set()
         while (started := len(self.runs) + len(self.running)) != self._limit:
             sent_at = time.monotonic()
             request = self._claim_ready()
             if request is None and self.with_scheduled:
-                if self._promote():
+                if skip_next_delay(self.client, list(self._queues()), promoted):
                     continue
                 # A job that has become due since the claim is no longer listed as scheduled.
                 request = self._claim_ready()
@@ -209,16 +210,6 @@ class InlineWorker:
             self._round_trip.run([], [request])
             if not request.stopped_early:
                 return request
-
-    def _promote(self) -> bool:
-        """Promote the scheduled job that is due next, and return whether there was one."""
-        waiting = [
-            job
-            for queue in self._queues()
-            for job in every_job(self.client, queue=queue, state="scheduled")
-        ]
-        waiting.sort(key=lambda job: (job.run_at, job.job_id))
-        return any(self.client.promote(job.job_id) in {"promoted", "ready"} for job in waiting)
 
     def _settle(self, settlement: Settlement) -> str:
         if self._leases.is_overdue(settlement.job):

@@ -18,7 +18,9 @@ from ..worker._internal import (
     SeparateCalls,
     Settlement,
     ids_and_tokens,
+    send_pauses,
     sending_text,
+    snooze_instead,
 )
 
 LEASE = timedelta(days=1)
@@ -51,6 +53,11 @@ class JoinedRoundTrip:
 
     def run(self, settlements: Sequence[Settlement], requests: Sequence[ClaimRequest]) -> None:
         """Settle and then claim."""
+        if pausing := [one for one in settlements if one.pause is not None]:
+            if self._client.schema_version() >= "0003":
+                send_pauses(pausing, self._client.pause_group)
+            else:
+                snooze_instead(pausing)
         for one in settlements:
             if one.job._transaction.ack is ACK_COMMITTED:
                 # The rollback after a later failed statement may have undone the handler's ack.

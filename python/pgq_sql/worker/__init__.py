@@ -5,7 +5,7 @@ from ..errors import Closed, InvalidArgument
 from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
 from ._handlers._held_job import Lost
 from ._handlers._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
-from ._handlers._settlements import AbandonLease, DeadLetter, Retry, Snooze
+from ._handlers._settlements import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
 from ._options import Schedule
 from ._status import Health, Report
 from ._worker import CONNECTIONS, DRAIN_TIMEOUT, POLL_INTERVAL, AsyncWorker, Worker
@@ -30,6 +30,7 @@ __all__ = [
     "Health",
     "InvalidArgument",
     "Lost",
+    "PauseGroup",
     "Report",
     "Retry",
     "RunningJob",

@@ -15,6 +15,7 @@ from ._database._access import DatabaseAccess
 from ._database._leases import Leases
 from ._database._listener import PROBE_CHANNEL
 from ._database._new_queues import creation_order, may_not_create, with_create_hint
+from ._database._pauses import send_pauses, snooze_instead
 from ._database._protocols import ClaimProtocol, ClaimRequest, CombinedCall, SeparateCalls
 from ._database._round_trip import RoundTrip
 from ._database._settler import Settler

@@ -14,7 +14,7 @@ class Report:
     retried: int = 0
     dead: int = 0
     released: int = 0
-    """Released without using an attempt: snoozed, or unfinished when the worker stopped."""
+    """Released without using an attempt: snoozed, in a paused group, or unfinished at a stop."""
     lost: int = 0
     """Ended by another session or by lease expiry, or rejected each time it was settled."""
     left: int = 0

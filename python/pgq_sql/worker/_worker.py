@@ -198,10 +198,10 @@ class _Worker(HasApplication):
 class Worker(_Worker):
     """Calls `handlers[queue](job)` for each job of its queues, in `concurrency` threads.
 
-    A job is acked when its handler returns. The handler can raise `Retry`, `DeadLetter` or `Snooze`
-    to choose another outcome. Any other exception causes a retry, and its text is stored with the
-    job. The worker renews the lease while the handler runs, and sets `job.lost` if the lease is
-    lost.
+    A job is acked when its handler returns. The handler can raise `Retry`, `DeadLetter`, `Snooze`
+    or `PauseGroup` to choose another outcome. Any other exception causes a retry, and its text is
+    stored with the job. The worker renews the lease while the handler runs, and sets `job.lost` if
+    the lease is lost.
 
     The worker finds jobs through LISTEN and by polling. It polls an empty queue after a few
     milliseconds at first, and backs off to `poll_interval`. It keeps running through database

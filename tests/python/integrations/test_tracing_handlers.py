@@ -19,6 +19,7 @@ from pgq_sql import (
     Client,
     Consumer,
     DeadLetter,
+    PauseGroup,
     QueueNotFound,
     Retry,
     Snooze,
@@ -114,8 +115,12 @@ class TestProcess:
 
     @pytest.mark.parametrize(
         ("error", "disposition"),
-        [(Retry(), "retry"), (Snooze(timedelta(hours=1)), "snooze")],
-        ids=["Retry", "Snooze"],
+        [
+            (Retry(), "retry"),
+            (Snooze(timedelta(hours=1)), "snooze"),
+            (PauseGroup(timedelta(hours=1)), "pause_group"),
+        ],
+        ids=["Retry", "Snooze", "PauseGroup"],
     )
     def test_retry_and_snooze_are_not_errors(self, client, spans, error, disposition):
         def handle(job):

@@ -24,6 +24,7 @@ from .._options import Options
 from .._runtime._log import log_job
 from ._access import DatabaseAccess
 from ._new_queues import create_queues
+from ._pauses import send_pauses, snooze_instead
 from ._progress import ProgressWriter
 from ._protocols import ClaimProtocol, ClaimRequest, SeparateCalls, choose_protocol
 from ._schedules import declare_schedules
@@ -57,6 +58,8 @@ class RoundTrip:
         timeout: float = math.inf,
     ) -> None:
         """Settle and then claim, waiting up to `timeout` seconds for each response."""
+        if pausing := [one for one in settlements if one.pause is not None]:
+            self._pause_groups(pausing, timeout)
         for one in settlements:
             if one.job._transaction.ack is ACK_COMMITTED:
                 one.response = "acked"
@@ -136,6 +139,16 @@ class RoundTrip:
                 self._drop_unstorable_results(with_result, server_encoding(conn))
                 arguments["results"] = [one.result for one in settlements]
             return self._database.execute(conn, function, **arguments)
+
+    def _pause_groups(self, pausing: Sequence[Settlement], timeout: float) -> None:
+        with translated(), self._database.borrow() as conn:
+            # The schema may have been migrated since the worker started.
+            with self._access.call_timeout.guard(conn, timeout), read_committed(conn):
+                available = self._access.can_call(conn, "pause_group")
+            if available:
+                send_pauses(pausing, partial(self._call, conn, timeout, [], "pause_group"))
+            else:
+                snooze_instead(pausing)
 
     def _read_due_times(
         self, conn: Connection, requests: Sequence[ClaimRequest], timeout: float

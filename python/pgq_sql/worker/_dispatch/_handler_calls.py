@@ -7,11 +7,12 @@ import math
 import threading
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
 from .._handlers._held_job import HeldJob
+from .._handlers._jobs import batch_of
 from .._handlers._settlements import Settlement, from_exception, from_timeout, released
 from .._options import Options
 from .._runners._call import (
@@ -67,6 +68,14 @@ class Activity:
             self.retried += count
         elif outcome == "dead":
             self.dead += count
+
+
+def _mark_paused(calls: Iterable[HandlerCall], settlements: Iterable[Settlement]) -> None:
+    """Add the groups that the settlements pause to `paused_groups` of their queues' calls."""
+    paused = {(one.job.queue, one.job.group_key) for one in settlements if one.pause is not None}
+    for call in calls if paused else ():
+        groups = {job.group_key for job in call.jobs if (job.queue, job.group_key) in paused}
+        call.paused_groups |= groups
 
 
 class HandlerCalls:
@@ -127,6 +136,8 @@ class HandlerCalls:
         calls = self._protect_last_attempts(calls)
         with self.lock:
             self._calls.update(dict.fromkeys(calls))
+            # The pauses that have not been sent yet did not apply to this claim.
+            _mark_paused(calls, self.settlements)
             poller.running += len(calls)
             self.active += len(calls)
         self.prefetch.add(calls, call_bytes, self._timings.max_prefetch_wait)
@@ -210,11 +221,25 @@ class HandlerCalls:
                 # Another worker may have the job by now.
                 self.finished(call, released(call.jobs))
                 continue
+            if call.paused_groups and not self._release_paused(call):
+                continue
             call.started_at = time.monotonic()
             if timeout := call.consumer._for_job(call.jobs[0]).timeout:
                 self._set_deadline(call, timeout.total_seconds())
             return call
         return None
+
+    def _release_paused(self, call: HandlerCall) -> bool:
+        """Release the call's jobs of paused groups, and return whether it has other jobs."""
+        groups = call.paused_groups
+        releases = released(job for job in call.jobs if job.group_key in groups)
+        if len(releases) == len(call.jobs):
+            self.finished(call, releases)
+            return False
+        with self.lock:
+            call.jobs = batch_of([job for job in call.jobs if job.group_key not in groups])
+            self.add_settlements(releases)
+        return True
 
     def waiting(self, call: HandlerCall, blocks_loop: bool) -> None:
         with self.lock:
@@ -241,10 +266,15 @@ class HandlerCalls:
                     call.state = SETTLED
 
     def finished(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        pauses = False
         for settlement in settlements:
             if settlement.result is not None:
                 self._check_result(settlement)
+            elif settlement.pause is not None:
+                pauses = True
         with self.lock:
+            if pauses:
+                _mark_paused(self._calls, settlements)
             # This also ends a deadline that `overdue` has set since the handler returned.
             del self._calls[call]
             if call.state is not ABANDONED:

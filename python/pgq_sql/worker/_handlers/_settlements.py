@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Literal, TypeAlias
 
@@ -14,9 +14,11 @@ from ..._db._statements import JsonText
 from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._error_text import Description, describe, describe_reason, type_name
-from ._held_job import ACK_COMMITTED, NO_ACK, HeldJob, checked_delay
+from ._held_job import ACK_COMMITTED, MAX_DELAY, NO_ACK, HeldJob, checked_delay
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
+Pause: TypeAlias = timedelta | datetime
+"""The duration or the end of a group's pause."""
 
 ACKED_WITHOUT_RESULT = "acked without result"
 NOT_COMMITTED = "the handler's ack was not committed"
@@ -45,6 +47,40 @@ class Snooze(Exception):
         self.delay = checked_delay(delay)
 
 
+class PauseGroup(Snooze):
+    """Raise in a handler to pause the job's group for `duration`, or until the time `until`.
+
+    The job keeps its attempt and its place in the group. The worker also releases the group's jobs
+    that it has claimed but not started. A longer pause is not shortened. A job without a group is
+    snoozed for that time. Requires schema release 0003.
+    """
+
+    def __init__(self, duration: timedelta | None = None, *, until: datetime | None = None) -> None:
+        pause = _checked_pause(duration, until)
+        super().__init__(pause_as_delay(pause))
+        self.args = (f"group paused {'for' if until is None else 'until'} {pause}",)
+        self.duration, self.until = duration, until
+
+
+def _checked_pause(duration: object, until: object) -> Pause:
+    if (duration is None) == (until is None):
+        raise TypeError("PauseGroup requires exactly one of duration and until")
+    if until is None:
+        return checked_delay(duration, "duration")
+    if not isinstance(until, datetime):
+        raise TypeError(f"until must be datetime, not {type(until).__name__}")
+    if until.utcoffset() is None:
+        raise ValueError("until must have a time zone")
+    if abs(until - datetime.now(UTC)) > MAX_DELAY:
+        raise ValueError(f"until must be within 285 years from now, not {until}")
+    return until.astimezone(UTC)
+
+
+def pause_as_delay(pause: Pause) -> timedelta:
+    """Return the time from now to the end of a pause."""
+    return pause if isinstance(pause, timedelta) else max(pause - datetime.now(UTC), timedelta(0))
+
+
 class UnknownTask(Snooze):
     """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
 
@@ -66,6 +102,8 @@ class Settlement:
     """The import path of the exception's class."""
     logged: str | None = None
     """The outcome that was logged when the handler failed."""
+    pause: Pause | None = None
+    """The pause of the job's group, until it has been sent."""
     failure: tuple[BaseException, Description] | None = None
     """The handler's exception, until it has been logged."""
     response: str | None = None
@@ -116,13 +154,15 @@ def from_exception(
     consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
 ) -> list[Settlement]:
     """Return the settlements for a handler that raised `error`."""
-    # Format the traceback once for a batch. Only a committed ack makes a job's settlement differ.
-    known: dict[bool, Settlement] = {}
+    # Format the traceback once for a batch. Only a committed ack and the lack of a group make a
+    # job's settlement differ.
+    known: dict[tuple[bool, bool], Settlement] = {}
     settlements = []
     for job in jobs:
-        if (committed := job._transaction.ack is ACK_COMMITTED) not in known:
-            known[committed] = _classify_safely(consumer, job, error)
-        settlements.append(replace(known[committed], job=job))
+        kind = job._transaction.ack is ACK_COMMITTED, job.group_key is None
+        if kind not in known:
+            known[kind] = _classify_safely(consumer, job, error)
+        settlements.append(replace(known[kind], job=job))
     return settlements
 
 
@@ -174,6 +214,8 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
     options = consumer._for_job(job)
     package = _package_of(getattr(options, "handler", None))
+    if isinstance(error, PauseGroup):
+        return _paused(job, _checked_pause(error.duration, error.until))
     if job._transaction.ack is ACK_COMMITTED:
         return _failed(job, "ack", error, describe(error, package))
     match error:
@@ -190,6 +232,14 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
     retried = job._transaction.retries and not isinstance(error, options.dead_letter_on)
     verb: Verb = "retry" if retried else "dead_letter"
     return _failed(job, verb, error, describe(error, package))
+
+
+def _paused(job: HeldJob, pause: Pause) -> Settlement:
+    verb: Verb = "ack" if job._transaction.ack is ACK_COMMITTED else "release"
+    if job.group_key is not None:
+        # The job gets no delay of its own, so that `resume_group` lets it start at once.
+        return Settlement(job, verb, pause=pause)
+    return Settlement(job, verb, delay=pause_as_delay(pause) if verb == "release" else None)
 
 
 def _failed(

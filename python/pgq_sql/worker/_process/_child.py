@@ -226,7 +226,8 @@ class Handlers:
     def _as_row(self, one: Settlement) -> tuple[object, ...]:
         """Return the first fields of a settlement, with the job's key in place of the job."""
         result = _encode_result(self._client, one)
-        return one.job.key, one.verb, one.error, one.delay, result, one.exception_class, one.logged
+        rest = one.exception_class, one.logged, one.pause
+        return one.job.key, one.verb, one.error, one.delay, result, *rest
 
 
 def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:

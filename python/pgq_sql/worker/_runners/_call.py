@@ -45,6 +45,8 @@ class HandlerCall:
     """The thread, task or child process that runs the handler. Only the runner uses this."""
     cancelled: bool = False
     """Whether the runner has cancelled the task."""
+    paused_groups: frozenset[str | None] = frozenset()
+    """The groups whose jobs must not start, because a handler has paused them since the claim."""
 
 
 class RunnerEvents(Protocol):
