@@ -1673,6 +1673,37 @@ create type job_request as (
 
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
 
+-- group_state: the limits that apply to a group, and their usage at one time.
+create type group_state as (
+  group_key text,
+  slots integer,
+  rate_limit integer,
+  rate_interval interval,
+  paused_until timestamptz,
+  allowance integer,
+  held_until timestamptz,
+  usage tid,
+  counted_until timestamptz,
+  started_at timestamptz[],
+  starts integer[]
+);
+
+comment on type group_state is 'The limits of a group and their usage. Returned by _group_limits.';
+comment on column group_state.group_key is 'Key of the group.';
+comment on column group_state.slots is 'The group''s own group_limit, or the queue''s.';
+comment on column group_state.rate_limit is 'Starts per rate_interval, or null for no limit.';
+comment on column group_state.rate_interval is 'Length of the window for rate_limit.';
+comment on column group_state.paused_until is
+  'End of the pause, or null if the group is not paused.';
+comment on column group_state.allowance is
+  'Number of attempts that may start now, or null without a rate or pause.';
+comment on column group_state.held_until is
+  'If allowance is 0, the time before which no attempt can start. Otherwise null.';
+comment on column group_state.usage is 'The group''s current row of group_throttle, or null.';
+comment on column group_state.counted_until is 'The counted_until of that row.';
+comment on column group_state.started_at is 'The buckets of that row that still count.';
+comment on column group_state.starts is 'Number of starts in each of these buckets.';
+
 -- claimed_job: the row type of claim, claim_group and pop.
 create type claimed_job as (
   job_id bigint,
@@ -6544,29 +6575,15 @@ comment on function _group_is_due is 'Private: returns whether the first unparke
 --
 -- Locks:  none. The usage is exact only in a statement that began under the group lock.
 -- Raises: nothing.
--- Notes:  `allowance` is the number of attempts that may start now, or null without a rate or
---         pause. If it is 0, the group is *held*, and no attempt can start before `held_until`.
---         `rate_limit` is null if the group has no rate. `usage` is the current row of
---         group_throttle, and the columns after it have that row's buckets that still count. Rows
---         that stopped counting a minute ago are left to _sweep_group_limits.
+-- Notes:  A group whose allowance is 0 is *held*. Rows of group_throttle that stopped counting a
+--         minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_limits(target queue, key text, clock timestamptz)
-returns table (
-  slots integer,
-  rate_limit integer,
-  rate_interval interval,
-  paused_until timestamptz,
-  allowance integer,
-  held_until timestamptz,
-  usage tid,
-  counted_until timestamptz,
-  started_at timestamptz[],
-  starts integer[]
-)
+returns setof group_state
 language sql
 stable
 as $$
-  select l.slots, l.rate_limit, l.rate_interval, l.paused_until,
+  select key, l.slots, l.rate_limit, l.rate_interval, l.paused_until,
     case when l.paused_until is not null or u.total >= l.rate_limit then 0
       else l.rate_limit - coalesce(u.total, 0) end,
     greatest(
@@ -9163,7 +9180,7 @@ comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the wai
 --         has more due jobs than this call could park.
 create or replace function _apply_group_limits(
   target queue,
-  groups text[],
+  states group_state[],
   started text[],
   clock timestamptz,
   out changed boolean,
@@ -9187,12 +9204,11 @@ begin
   crowded := false;
   -- test point: record group starts
   with state as materialized (
-    select g.key, l.*, cardinality(array_positions(coalesce(started, '{}'), g.key)) as n,
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
       cardinality(l.starts) as last,
       l.started_at[cardinality(l.starts)] >= date_bin(
         l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
-    from unnest(groups) g (key)
-    cross join lateral _group_limits(target, g.key, clock) l
+    from unnest(states) l
   ), superseded as (
     delete from group_throttle t
     where t.ctid = any (array(
@@ -9201,7 +9217,7 @@ begin
       for update skip locked))
   ), recorded as (
     insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
-    select target.id, s.key,
+    select target.id, s.group_key,
       greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
       case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
         else s.started_at || clock end,
@@ -9210,8 +9226,8 @@ begin
     from state s
     where s.n > 0 and s.rate_limit is not null
   )
-  select array_agg(s.key) filter (where s.allowance <= s.n),
-    array_agg(s.key) filter (where (s.allowance <= s.n) is not true)
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
   into held, others
   from state s
   where s.n = 0 or s.slots > 1;
@@ -24493,7 +24509,7 @@ comment on function _next_in_groups is 'Private: returns the ctids of the jobs t
 -- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
---         and so on.
+--         and so on. `states` has the limits of all the groups, for _apply_group_limits.
 create or replace function _next_within_limits(
   target queue,
   groups text[],
@@ -24501,7 +24517,8 @@ create or replace function _next_within_limits(
   tail timestamptz,
   clock timestamptz,
   out candidates tid[],
-  out several boolean
+  out several boolean,
+  out states group_state[]
 )
 language plpgsql
 stable
@@ -24518,14 +24535,16 @@ begin
   candidates := '{}';
   several := false;
   for alike in
-    select l.slots, array_agg(g.key order by g.idx) as keys,
-      array_agg(least(g.share, l.allowance) order by g.idx) as shares
-    from unnest(groups, shares) with ordinality g (key, share, idx)
+    select l.slots, array_agg(l) as states,
+      -- test point: group allowance check
+      array_agg(g.key) filter (where l.held_until is null) as keys,
+      array_agg(least(g.share, l.allowance)) filter (where l.held_until is null) as shares
+    from unnest(groups, shares) g (key, share)
     cross join lateral _group_limits(target, g.key, clock) l
-    -- test point: group allowance check
-    where l.held_until is null
     group by l.slots
   loop
+    states := states || alike.states;
+    continue when alike.keys is null;
     limited.group_limit := alike.slots;
     several := several or alike.slots > 1;
     candidates := candidates || case alike.slots
@@ -24600,8 +24619,8 @@ comment on function _order_candidates is 'Private: merges ungrouped jobs (free) 
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_lanes, and `groups` has the locked groups.
---         `limited` is as in _scan_lanes. For each lane, highest priority first:
+-- Notes:  `limited`, `passed` and `enough` are as in _scan_lanes, and `states` is as in
+--         _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
@@ -24612,7 +24631,7 @@ create or replace function _rotate_candidates(
   linked boolean,
   limited boolean,
   out candidates tid[],
-  out groups text[],
+  out states group_state[],
   out passed integer,
   out enough boolean
 )
@@ -24630,9 +24649,10 @@ declare
   front record;
   rotating boolean;
   wanted integer;
-  visited text[];
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
 begin
-  groups := array[]::text[];
   candidates := array[]::tid[];
   passed := 0;
   enough := false;
@@ -24668,18 +24688,18 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(groups));
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
       if rotating and wanted > 0 then
-        visited := _rotate_groups(target, lane.id, wanted, groups, lane.tail, clock);
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
         passed := passed + coalesce(cardinality(front.keys), 0);
-        visited := array(
+        groups := array(
           select k.key
           from (
             select u.key
             from unnest(front.keys) with ordinality u (key, idx)
             group by u.key
-            having u.key <> all (groups)
+            having u.key <> all (locked)
             order by min(u.idx)
             offset 0
           ) k
@@ -24688,21 +24708,23 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, visited);
+        perform _evaluate_group_heads(target, groups);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
       if limited then
-        candidates := candidates || (_next_within_limits(
-          target, visited, array_fill(wanted, array[coalesce(cardinality(visited), 0)]),
-          _queue_tail(target.id, clock), _now())).candidates[:wanted];
+        within := _next_within_limits(
+          target, groups, array_fill(wanted, array[coalesce(cardinality(groups), 0)]),
+          _queue_tail(target.id, clock), _now());
+        candidates := candidates || within.candidates[:wanted];
+        states := states || within.states;
       else
         candidates := candidates
-          || _interleave_groups(target, visited, wanted, _queue_tail(target.id, clock), _now());
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
-      perform _spend_locks(coalesce(cardinality(visited), 0));
-      groups := groups || visited;
-      enough := cardinality(candidates) >= n or cardinality(groups) >= 250;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
       if enough then
         return;
       end if;
@@ -24881,9 +24903,9 @@ comment on function _scan_lanes is 'Private: scans a queue in claim order until 
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
 --         _scan_lanes. `more` means that another round may find further jobs.
---         If a group of the queue may be paused or have a rate or limits of its own, `groups` has
---         the locked groups, and `ids` and `keys` the ids and groups of the candidates. The caller
---         must then call _apply_group_limits.
+--         If a group of the queue may be paused or have a rate or limits of its own, `states` has
+--         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
+--         The caller must then call _apply_group_limits.
 create or replace function _select_grouped(
   target queue,
   n integer,
@@ -24897,7 +24919,7 @@ create or replace function _select_grouped(
   out passed integer,
   out enough boolean,
   out more boolean,
-  out groups text[],
+  out states group_state[],
   out ids bigint[],
   out keys text[]
 )
@@ -24924,6 +24946,7 @@ begin
     front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
+    states := front.states;
     more := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -24950,6 +24973,7 @@ begin
         within := _next_within_limits(target, front.groups, shares, tail, clock);
         candidates := within.candidates;
         several := within.several;
+        states := within.states;
       else
         candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
       end if;
@@ -24976,8 +25000,7 @@ begin
   end if;
   passed := front.passed;
   enough := front.enough;
-  if limited then
-    groups := front.groups;
+  if states is not null then
     select array_agg(j.id), array_agg(j.group_key) into ids, keys
     from job j where j.ctid = any (candidates);
   end if;
@@ -25445,14 +25468,14 @@ begin
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
 
     get diagnostics taken = row_count;
-    if chosen.groups is not null then
+    if chosen.states is not null then
       if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
         -- No other claim can have leased a candidate of a locked group.
         chosen.keys := array(
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _apply_group_limits(target, chosen.groups, chosen.keys, chosen.clock);
+      applied := _apply_group_limits(target, chosen.states, chosen.keys, chosen.clock);
       chosen.enough := chosen.enough and not applied.changed;
       chosen.more := chosen.more or applied.changed;
       -- A backlog that is not yet parked would hide the other groups from a scan.

@@ -26,5 +26,5 @@ drop table if exists
   attempt_start, custom_lease, group_setting, group_sweep, group_throttle, moved_jobs,
   postponed_job, remote_subscription, schedule_declaration, schedule_owner;
 drop sequence if exists last_sweep, starts_known_from, sweep_cursor;
-drop type if exists job_request;
+drop type if exists group_state, job_request;
 drop index if exists queue_former_name, queue_dead_letter, passed_over_queue;

@@ -172,6 +172,21 @@ begin
       options jsonb
     );
   end if;
+  if to_regtype('group_state') is null then
+    create type group_state as (
+      group_key text,
+      slots integer,
+      rate_limit integer,
+      rate_interval interval,
+      paused_until timestamptz,
+      allowance integer,
+      held_until timestamptz,
+      usage tid,
+      counted_until timestamptz,
+      started_at timestamptz[],
+      starts integer[]
+    );
+  end if;
 end $$;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.

@@ -5,7 +5,7 @@
 -- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
---         and so on.
+--         and so on. `states` has the limits of all the groups, for _apply_group_limits.
 create or replace function _next_within_limits(
   target queue,
   groups text[],
@@ -13,7 +13,8 @@ create or replace function _next_within_limits(
   tail timestamptz,
   clock timestamptz,
   out candidates tid[],
-  out several boolean
+  out several boolean,
+  out states group_state[]
 )
 language plpgsql
 stable
@@ -30,14 +31,16 @@ begin
   candidates := '{}';
   several := false;
   for alike in
-    select l.slots, array_agg(g.key order by g.idx) as keys,
-      array_agg(least(g.share, l.allowance) order by g.idx) as shares
-    from unnest(groups, shares) with ordinality g (key, share, idx)
+    select l.slots, array_agg(l) as states,
+      -- test point: group allowance check
+      array_agg(g.key) filter (where l.held_until is null) as keys,
+      array_agg(least(g.share, l.allowance)) filter (where l.held_until is null) as shares
+    from unnest(groups, shares) g (key, share)
     cross join lateral _group_limits(target, g.key, clock) l
-    -- test point: group allowance check
-    where l.held_until is null
     group by l.slots
   loop
+    states := states || alike.states;
+    continue when alike.keys is null;
     limited.group_limit := alike.slots;
     several := several or alike.slots > 1;
     candidates := candidates || case alike.slots

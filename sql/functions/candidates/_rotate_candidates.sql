@@ -3,8 +3,8 @@
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `passed` and `enough` are as in _scan_lanes, and `groups` has the locked groups.
---         `limited` is as in _scan_lanes. For each lane, highest priority first:
+-- Notes:  `limited`, `passed` and `enough` are as in _scan_lanes, and `states` is as in
+--         _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
@@ -15,7 +15,7 @@ create or replace function _rotate_candidates(
   linked boolean,
   limited boolean,
   out candidates tid[],
-  out groups text[],
+  out states group_state[],
   out passed integer,
   out enough boolean
 )
@@ -33,9 +33,10 @@ declare
   front record;
   rotating boolean;
   wanted integer;
-  visited text[];
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
 begin
-  groups := array[]::text[];
   candidates := array[]::tid[];
   passed := 0;
   enough := false;
@@ -71,18 +72,18 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(groups));
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
       if rotating and wanted > 0 then
-        visited := _rotate_groups(target, lane.id, wanted, groups, lane.tail, clock);
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
         passed := passed + coalesce(cardinality(front.keys), 0);
-        visited := array(
+        groups := array(
           select k.key
           from (
             select u.key
             from unnest(front.keys) with ordinality u (key, idx)
             group by u.key
-            having u.key <> all (groups)
+            having u.key <> all (locked)
             order by min(u.idx)
             offset 0
           ) k
@@ -91,21 +92,23 @@ begin
           limit wanted);
       end if;
       if linked then
-        perform _evaluate_group_heads(target, visited);
+        perform _evaluate_group_heads(target, groups);
       end if;
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
       if limited then
-        candidates := candidates || (_next_within_limits(
-          target, visited, array_fill(wanted, array[coalesce(cardinality(visited), 0)]),
-          _queue_tail(target.id, clock), _now())).candidates[:wanted];
+        within := _next_within_limits(
+          target, groups, array_fill(wanted, array[coalesce(cardinality(groups), 0)]),
+          _queue_tail(target.id, clock), _now());
+        candidates := candidates || within.candidates[:wanted];
+        states := states || within.states;
       else
         candidates := candidates
-          || _interleave_groups(target, visited, wanted, _queue_tail(target.id, clock), _now());
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
       end if;
-      perform _spend_locks(coalesce(cardinality(visited), 0));
-      groups := groups || visited;
-      enough := cardinality(candidates) >= n or cardinality(groups) >= 250;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
       if enough then
         return;
       end if;

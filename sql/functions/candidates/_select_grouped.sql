@@ -13,9 +13,9 @@
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
 --         _scan_lanes. `more` means that another round may find further jobs.
---         If a group of the queue may be paused or have a rate or limits of its own, `groups` has
---         the locked groups, and `ids` and `keys` the ids and groups of the candidates. The caller
---         must then call _apply_group_limits.
+--         If a group of the queue may be paused or have a rate or limits of its own, `states` has
+--         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
+--         The caller must then call _apply_group_limits.
 create or replace function _select_grouped(
   target queue,
   n integer,
@@ -29,7 +29,7 @@ create or replace function _select_grouped(
   out passed integer,
   out enough boolean,
   out more boolean,
-  out groups text[],
+  out states group_state[],
   out ids bigint[],
   out keys text[]
 )
@@ -56,6 +56,7 @@ begin
     front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
+    states := front.states;
     more := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -82,6 +83,7 @@ begin
         within := _next_within_limits(target, front.groups, shares, tail, clock);
         candidates := within.candidates;
         several := within.several;
+        states := within.states;
       else
         candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
       end if;
@@ -108,8 +110,7 @@ begin
   end if;
   passed := front.passed;
   enough := front.enough;
-  if limited then
-    groups := front.groups;
+  if states is not null then
     select array_agg(j.id), array_agg(j.group_key) into ids, keys
     from job j where j.ctid = any (candidates);
   end if;

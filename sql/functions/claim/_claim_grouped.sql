@@ -110,14 +110,14 @@ begin
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
 
     get diagnostics taken = row_count;
-    if chosen.groups is not null then
+    if chosen.states is not null then
       if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
         -- No other claim can have leased a candidate of a locked group.
         chosen.keys := array(
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _apply_group_limits(target, chosen.groups, chosen.keys, chosen.clock);
+      applied := _apply_group_limits(target, chosen.states, chosen.keys, chosen.clock);
       chosen.enough := chosen.enough and not applied.changed;
       chosen.more := chosen.more or applied.changed;
       -- A backlog that is not yet parked would hide the other groups from a scan.

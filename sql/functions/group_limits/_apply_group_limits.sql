@@ -15,7 +15,7 @@
 --         has more due jobs than this call could park.
 create or replace function _apply_group_limits(
   target queue,
-  groups text[],
+  states group_state[],
   started text[],
   clock timestamptz,
   out changed boolean,
@@ -39,12 +39,11 @@ begin
   crowded := false;
   -- test point: record group starts
   with state as materialized (
-    select g.key, l.*, cardinality(array_positions(coalesce(started, '{}'), g.key)) as n,
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
       cardinality(l.starts) as last,
       l.started_at[cardinality(l.starts)] >= date_bin(
         l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
-    from unnest(groups) g (key)
-    cross join lateral _group_limits(target, g.key, clock) l
+    from unnest(states) l
   ), superseded as (
     delete from group_throttle t
     where t.ctid = any (array(
@@ -53,7 +52,7 @@ begin
       for update skip locked))
   ), recorded as (
     insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
-    select target.id, s.key,
+    select target.id, s.group_key,
       greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
       case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
         else s.started_at || clock end,
@@ -62,8 +61,8 @@ begin
     from state s
     where s.n > 0 and s.rate_limit is not null
   )
-  select array_agg(s.key) filter (where s.allowance <= s.n),
-    array_agg(s.key) filter (where (s.allowance <= s.n) is not true)
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
   into held, others
   from state s
   where s.n = 0 or s.slots > 1;

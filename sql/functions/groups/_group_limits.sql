@@ -2,29 +2,15 @@
 --
 -- Locks:  none. The usage is exact only in a statement that began under the group lock.
 -- Raises: nothing.
--- Notes:  `allowance` is the number of attempts that may start now, or null without a rate or
---         pause. If it is 0, the group is *held*, and no attempt can start before `held_until`.
---         `rate_limit` is null if the group has no rate. `usage` is the current row of
---         group_throttle, and the columns after it have that row's buckets that still count. Rows
---         that stopped counting a minute ago are left to _sweep_group_limits.
+-- Notes:  A group whose allowance is 0 is *held*. Rows of group_throttle that stopped counting a
+--         minute ago are left to _sweep_group_limits.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _group_limits(target queue, key text, clock timestamptz)
-returns table (
-  slots integer,
-  rate_limit integer,
-  rate_interval interval,
-  paused_until timestamptz,
-  allowance integer,
-  held_until timestamptz,
-  usage tid,
-  counted_until timestamptz,
-  started_at timestamptz[],
-  starts integer[]
-)
+returns setof group_state
 language sql
 stable
 as $$
-  select l.slots, l.rate_limit, l.rate_interval, l.paused_until,
+  select key, l.slots, l.rate_limit, l.rate_interval, l.paused_until,
     case when l.paused_until is not null or u.total >= l.rate_limit then 0
       else l.rate_limit - coalesce(u.total, 0) end,
     greatest(
