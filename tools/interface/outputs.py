@@ -78,6 +78,12 @@ discard DEAD
 discard --queue scratch --task none --yes
 unblock groups blocked
 release-key mails key
+groups pause new k --duration 1h
+groups set-limits new k --group-limit 2
+groups
+groups list new
+groups remove-limits new k
+groups resume new k
 schedules add s new --cron @yearly
 schedules
 schedules list

@@ -18,7 +18,7 @@ from ..errors import PgqError
 from ._command import CONNECTION_OPTIONS
 from ._host import Host, current_host
 from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
-from ._output.values import single_line
+from ._output.values import single_line, truncate
 from ._syntax import Command, Group
 
 COMMANDS = {
@@ -43,6 +43,7 @@ COMMANDS = {
         ("Manage", "control", "restore dead-letter discard-done release-key"),
         ("Manage", "queues", "purge pause resume sweep"),
         ("Manage", "transfer", "export import"),
+        ("Manage", "groups", "groups"),
         ("Manage", "schedules", "schedules"),
         ("Run", "worker", "worker outbox"),
         ("Run", "web", "web"),
@@ -225,6 +226,11 @@ def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
         fail(f"{message} See {command} --help.", USAGE)
     except MemoryError:
         fail("out of memory: the input or the result is too large", FAILED)
+    except UnicodeEncodeError as error:
+        # Python decodes the invalid bytes of an argument as surrogates.
+        if error.reason != "surrogates not allowed":
+            raise
+        fail(f"an argument is not valid UTF-8: {single_line(truncate(error.object))}", USAGE)
     except typer.Abort:
         fail("aborted; nothing was changed", FAILED)
     except (PgqError, psycopg.Error) as error:

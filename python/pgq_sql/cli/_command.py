@@ -94,6 +94,13 @@ class Invocation:
         """Return whether an option is on the command line, not from a default or a variable."""
         return name in _given(self.context)
 
+    def lacks_subcommand(self) -> bool:
+        """Return whether a command that has subcommands must do the work itself."""
+        subcommand = self.context.invoked_subcommand
+        if subcommand and self.as_json:
+            raise typer.BadParameter(f"must come after {subcommand}", param_hint="--json")
+        return subcommand is None
+
     def reject(self, condition: str, *names: str) -> None:
         """Raise a usage error if one of the options is on the command line."""
         for name in filter(self.is_given, names):

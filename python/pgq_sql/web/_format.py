@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 from markupsafe import Markup
 
+from .._options import UNLIMITED
 from ..models import QueueState
 from ._queries import BOUND
 
@@ -33,6 +34,18 @@ def show(value: object) -> str:
         case timedelta():
             return _interval(value)
     return str(value)
+
+
+def limit(value: object) -> object:
+    """Replace the number that stands for no limit with the word that the forms accept."""
+    return "unlimited" if value == UNLIMITED else value
+
+
+def editable(value: object) -> str:
+    """Format a setting for a field of a form, in a notation that the server accepts."""
+    if isinstance(value, timedelta):
+        return _interval(value)
+    return "" if value is None else str(value)
 
 
 def _interval(value: timedelta) -> str:
@@ -122,4 +135,4 @@ def json(text: str | None) -> str:
     return _JSON_TOKEN.sub(indent, text[:MAX_JSON]) + rest
 
 
-FILTERS: list[Callable[..., object]] = [show, duration, jobs, counts, headline, json]
+FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, counts, headline, json]

@@ -15,8 +15,8 @@ from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
-from . import _counts, _filter, _format
-from ._actions import offered, offered_for_job, offered_for_rows
+from . import _counts, _filter, _format, _groups
+from ._actions import has_queue, offered, offered_for_job, offered_for_rows
 from ._database import describe
 from ._graph import related_jobs
 from ._order import read_page
@@ -158,6 +158,9 @@ def job(request: Request) -> Response:
     started_at = None
     with suppress(VersionMismatch):  # Release 0002 has no start times.
         started_at = client_of(request).get_started_at(job_id)
+    group = None
+    if found["group_key"] is not None and has_queue(request, found):
+        group = _groups.state_of(request, found["queue"], found["group_key"])
     source = "{schema}.get_job_errors(%(id)s::bigint)"
     return render(
         request,
@@ -167,6 +170,7 @@ def job(request: Request) -> Response:
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),
         reasons=client_of(request).explain_job(job_id),
+        group=group,
         blocked=blocked_by(request, found),
         children=kept_children(request, found),
         graph=related_jobs(request, job_id),

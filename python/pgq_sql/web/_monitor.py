@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from datetime import timedelta
 from typing import get_args
 
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._db._statements import LONGEST_MS
 from .._retry_window import format_window
 from .._sql_interface import FUNCTIONS
 from ..errors import NotAllowed, VersionMismatch
 from ..models import LetterCount, QueueState
 from ..words import Severity
+from . import _groups
 from ._charts import activity
+from ._format import limit
 from ._queries import (
     BOUND,
     PAGE,
@@ -25,6 +25,7 @@ from ._queries import (
     page_by_key,
     page_by_position,
     queue_names,
+    queue_settings,
     select,
 )
 from ._render import render
@@ -36,12 +37,6 @@ _QUEUES = """(
   where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
   order by queue limit %(n)s::integer
 ) q, {schema}.queue_stats(q.name, %(bound)s::integer) order by q.name"""
-_SETTINGS = (
-    "policy, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, "
-    "retry_max_delay, retry_jitter::text as retry_jitter, expires_in, keep_done, keep_dead, "
-    "dead_letter_queue, max_running, rate_limit, rate_interval, group_limit, dead_group, notify, "
-    "max_payload"
-)
 _SCHEDULE = (
     "name, queue, cron, every, timezone, paused, next_run_at, last_run_at, last_job_id, last_error"
 )
@@ -94,20 +89,15 @@ def queues(request: Request) -> Response:
 
 
 def queue(request: Request) -> Response:
-    """Show the counts, charts and settings of a queue."""
+    """Show the counts, charts, groups and settings of a queue."""
     name = request.query_params.get("name", "")
     stats = client_of(request).queue_stats(name, bound=BOUND)
-    where = " where queue = %(name)s::text"
     settings: Row = {}
     # Release 0002 has no retry_window, and a role may have only the privileges of that release.
     with suppress(VersionMismatch, NotAllowed):
         settings["retry_window"] = format_window(client_of(request).retry_window(name))
-    for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
-        settings |= row
-        if row["keep_dead"] == timedelta(milliseconds=LONGEST_MS):
-            settings["keep_dead"] = timedelta.max
-    for row in select(request, ["name", "value"], "{schema}.queue_options" + where, name=name):
-        settings[row["name"]] = row["value"]
+    settings |= queue_settings(request, name)
+    settings["group_limit"] = limit(settings.get("group_limit"))
     return render(
         request,
         "queue",
@@ -115,6 +105,7 @@ def queue(request: Request) -> Response:
         settings=settings,
         letters=_dead_letters(request, name).get(name),
         **activity(request, name),
+        **_groups.listed(request, name),
     )
 
 

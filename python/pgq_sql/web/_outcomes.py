@@ -38,6 +38,10 @@ _MESSAGES = {
     "existing": "No job enqueued: the dedup key or the queue's policy allows no second job{ids}.",
     "overlap": "No job enqueued: the previous job of the schedule is unfinished{ids}.",
     "limits changed": "The limits were changed.",
+    "group paused": "The group was paused.",
+    "pause not extended": "Nothing was changed: the group is already paused for at least as long.",
+    "group resumed": "The group was resumed.",
+    "group unblocked": "The group was unblocked.",
     "no change": "Nothing was changed.",
 }
 

@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import Any, TypeVar
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from .._db._conninfo import Connection
+from .._db._statements import LONGEST_MS
 from ..client import Client
 from ..client._internal import database_of
 
 PAGE = 50
 BOUND = 1000
 """Counts stop here, so that their cost does not depend on the number of jobs."""
+
+_SETTINGS = (
+    "policy, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, "
+    "retry_max_delay, retry_jitter::text as retry_jitter, expires_in, keep_done, keep_dead, "
+    "dead_letter_queue, max_running, rate_limit, rate_interval, group_limit, dead_group, notify, "
+    "max_payload"
+)
+_INTERVAL = """case when name = 'group_rate_interval' then (value ->> 0)::interval end as span"""
 
 Row = dict[str, Any]
 Item = TypeVar("Item")
@@ -54,6 +64,20 @@ def queue_names(request: Request) -> list[str]:
     """Return the names that a field for a queue suggests."""
     source = "{schema}.queues order by queue limit %(n)s::integer"
     return [row["queue"] for row in select(request, ["queue"], source, n=BOUND)]
+
+
+def queue_settings(request: Request, name: str) -> Row:
+    """Return the settings and options of a queue. The result is empty if there is no such queue."""
+    where = " where queue = %(name)s::text"
+    settings: Row = {}
+    for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
+        settings |= row
+        if row["keep_dead"] == timedelta(milliseconds=LONGEST_MS):
+            settings["keep_dead"] = timedelta.max
+    columns = ["name", "value", _INTERVAL]
+    for row in select(request, columns, "{schema}.queue_options" + where, name=name):
+        settings[row["name"]] = row["span"] or row["value"]
+    return settings
 
 
 def integer(name: str, text: str) -> int:

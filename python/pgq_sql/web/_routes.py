@@ -5,7 +5,7 @@ from functools import partial
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from . import _changes, _jobs, _monitor, _new_jobs, _settings
+from . import _changes, _group_actions, _groups, _jobs, _monitor, _new_jobs, _settings
 from ._endpoint import Action
 
 ACTIONS = [
@@ -22,6 +22,31 @@ ACTIONS = [
         partial(_settings.set_queue_paused, paused=False),
     ),
     Action("change limits", "/queue/limits", "alter_queue", _settings.limits, _settings.ask_limits),
+    Action(
+        "pause group", "/group/pause", "pause_group", _group_actions.pause, _group_actions.ask_pause
+    ),
+    Action("resume group", "/group/resume", "resume_group", _group_actions.resume),
+    Action(
+        "change group limits",
+        "/group/limits",
+        "set_group_limits",
+        _group_actions.limits,
+        _group_actions.ask_limits,
+    ),
+    Action(
+        "remove group limits",
+        "/group/remove-limits",
+        "set_group_limits",
+        _group_actions.remove_limits,
+        _group_actions.ask_remove_limits,
+    ),
+    Action(
+        "unblock group",
+        "/group/unblock",
+        "unblock_group",
+        _group_actions.unblock,
+        _group_actions.ask_unblock,
+    ),
     Action(
         "pause schedule",
         "/schedules/pause",
@@ -80,6 +105,7 @@ ROUTES: list[Route | Mount] = [
     Route("/", _monitor.overview),
     Route("/queues", _monitor.queues),
     Route("/queue", _monitor.queue),
+    Route("/group", _groups.group),
     Route("/schedules", _monitor.schedules),
     Route("/workers", _monitor.workers),
     Route("/jobs", _jobs.search),

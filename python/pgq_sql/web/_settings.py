@@ -2,25 +2,48 @@
 
 from __future__ import annotations
 
+import json
+
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from .._options import UNLIMITED
+from ._limit_forms import Field, edits, saved, show_form
 from ._outcomes import Outcome, Result
-from ._queries import client_of, integer, select
-from ._render import render
+from ._queries import client_of, has_release, queue_settings, select
+from ._render import url
 
+_INTERVAL = "Such as 10 seconds or 1 hour. Empty means 1 second."
 _LIMITS = {
-    "max_running": ("Max running", "Jobs that can run at once. Empty means no limit."),
-    "rate_limit": ("Rate limit", "Jobs that can start per rate interval. Empty means no limit."),
-    "rate_interval": ("Rate interval", "Such as 10 seconds or 1 hour. Empty means 1 second."),
-    "group_limit": ("Group limit", "Jobs of one group that can run at once. Empty means 1."),
+    "max_running": Field(
+        "Max running", "Jobs that can run at once. Empty means no limit.", "number"
+    ),
+    "rate_limit": Field(
+        "Rate limit", "Jobs that can start per rate interval. Empty means no limit.", "number"
+    ),
+    "rate_interval": Field("Rate interval", _INTERVAL, "interval"),
+    "group_limit": Field(
+        "Group limit", "Jobs of one group that can run at once. Empty means 1.", "number"
+    ),
 }
-"""The label and the explanation of each setting in the form."""
+"""The settings in the form on schema release 0002."""
+_OPTIONS = {
+    "group_rate_limit": Field(
+        "Group rate limit",
+        "Jobs of one group that can start per group rate interval. Empty means no limit.",
+        "limit",
+    ),
+    "group_rate_interval": Field("Group rate interval", _INTERVAL, "interval"),
+}
+_GROUP_LIMIT = Field(
+    "Group limit", "Jobs of one group that can run at once, or unlimited. Empty means 1.", "limit"
+)
 
 _ALTER = """{schema}.alter_queue(%(queue)s::text, max_running => %(max_running)s::integer,
   rate_limit => %(rate_limit)s::integer, rate_interval => %(rate_interval)s::interval,
-  group_limit => %(group_limit)s::integer, reset => %(reset)s::text[]) changed"""
+  group_limit => %(group_limit)s::integer, reset => %(reset)s::text[],
+  options => %(options)s::jsonb) changed"""
 
 
 def _switched(changed: bool) -> list[Outcome]:
@@ -43,25 +66,29 @@ def set_schedule_paused(request: Request, paused: bool) -> Result:
     return Result({"schedule": name}, _switched(changed), "/schedules", {"after": after})
 
 
+def _fields(request: Request) -> dict[str, Field]:
+    if has_release(request, "0003"):
+        return _LIMITS | {"group_limit": _GROUP_LIMIT} | _OPTIONS
+    return _LIMITS
+
+
 def ask_limits(request: Request) -> Response:
     """Show the form for the limits of a queue."""
     name = request.query_params.get("name", "")
-    columns = [f"coalesce({key}::text, '') as {key}" for key in _LIMITS]
-    rows = select(request, columns, "{schema}.queues where queue = %(name)s::text", name=name)
-    if not rows:
+    if not (settings := queue_settings(request, name)):
         raise HTTPException(404, f'There is no queue "{name}".')
-    return render(request, "limits", live=False, name=name, limits=_LIMITS, values=rows[0])
+    return show_form(request, name, _fields(request), settings, url(request, "/queue", name=name))
 
 
 def limits(request: Request) -> Result:
-    """Change the limits that the user edited. Another user may have changed the others."""
-    name, form = request.query_params.get("name", ""), request.state.form
-    edited: dict[str, object] = {}
-    for key, (label, _) in _LIMITS.items():
-        if (text := form.get(key, "").strip()) != form.get(f"old_{key}", ""):
-            edited[key] = integer(label, text) if text and key != "rate_interval" else text or None
-    reset = [key for key, value in edited.items() if value is None]
-    values = dict.fromkeys(_LIMITS) | edited
-    (row,) = select(request, ["changed"], _ALTER, None, queue=name, reset=reset, **values)
-    outcome = "limits changed" if row["changed"] else "no change"
-    return Result({"queue": name, **edited}, [(outcome, None)], "/queue", {"name": name})
+    """Change the limits that the user edited."""
+    name, edited = request.query_params.get("name", ""), edits(request, _fields(request))
+    if edited.get("group_rate_limit") == UNLIMITED:
+        edited["group_rate_limit"] = None  # a queue without this option has no limit
+    values = {key: edited.get(key) for key in _LIMITS}
+    values["reset"] = [key for key, value in edited.items() if value is None]
+    values["options"] = json.dumps(
+        {key: edited[key] for key in _OPTIONS if edited.get(key) is not None}
+    )
+    (row,) = select(request, ["changed"], _ALTER, None, queue=name, **values)
+    return Result({"queue": name, **edited}, saved(row["changed"]), "/queue", {"name": name})

@@ -60,6 +60,19 @@ def test_dashboard_lists_the_newest_jobs_of_all_shards_first(web, client):
     assert all_pages(web, "/jobs?state=ready&after=0") == sorted(ids)
 
 
+def test_commands_and_dashboard_manage_a_group(cluster, web, client):
+    pgq(cluster.dsn, "groups", "set-limits", "q1", "k", "--rate-limit", "5")
+    pgq(cluster.dsn, "groups", "set-limits", "q1", "k", "--group-limit", "unlimited")
+    submit(web, web.get("/group/remove-limits?queue=q2&group_key=k"), "Remove limits")
+    pgq(cluster.dsn, "groups", "pause", "q1", "k")
+    (row,) = pgq(cluster.dsn, "groups").out.splitlines()[1:]
+    assert row.split() == ["q1", "k", "unlimited", "5", "resumed"]
+    assert "until resumed" in web.get(f"/jobs/{client.enqueue('q1', group_key='k').job_id}").text
+    submit(web, web.get("/queue?name=q1"), "Resume group")
+    submit(web, web.get("/group/remove-limits?queue=q1&group_key=k"), "Remove limits")
+    assert client.group_settings() == []
+
+
 def test_dashboard_changes_only_confirmed_jobs(web, client):
     first, second, _ = (job.job_id for job in client.enqueue_many("q2", [1, 2, 3]))
     client.suspend(second)

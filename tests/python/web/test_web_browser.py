@@ -134,6 +134,33 @@ def test_a_refresh_keeps_the_selection(page, url, client):
     assert [job.job_id for job in client.find_jobs({})] == [4]
 
 
+def test_pause_limit_and_resume_a_group(page, url, client):
+    key = f"-/{MARKUP}\n".ljust(1000, "x")
+    client.enqueue("q", group_key=key)
+    page.set_viewport_size({"width": 360, "height": 700})
+
+    def click(text, next_text):
+        page.get_by_text(text, exact=True).click()
+        expect(page.locator("body")).to_contain_text(next_text)
+        assert page.locator("#injected").count() == 0, text
+        assert page.evaluate("document.documentElement.scrollWidth") == 360, text
+
+    page.goto(f"{url}/jobs/1")
+    click("Pause group…", "Pause this group?")
+    page.get_by_label("Duration").first.fill("2 hours")
+    click("Pause group", "The group was paused.")
+    assert client.claim("q", "w") == []
+    page.goto(f"{url}/queue?name=q")
+    click("Limits…", "Limits of group")
+    page.fill("[name=group_limit]", "unlimited")
+    click("Save limits", "The limits were changed.")
+    expect(page.locator("#groups tbody")).to_contain_text("unlimited")
+    click("Resume group", "The group was resumed.")
+    assert [job.group_key for job in client.claim("q", "w")] == [key]
+    page.get_by_label("Group key").fill("a/b")
+    click("Open group", "Group a/b")
+
+
 NEW_ACTIONS = {
     "selection": ("/jobs", "Suspend selected…", "Suspend 1 job", "1 job suspended."),
     "limits": ("/queue?name=q", "Change limits…", "Save limits", "The limits were changed."),

@@ -46,12 +46,7 @@ group = typer.Typer(invoke_without_command=True)
 @command("observer")
 def schedules(ctx: Invocation) -> Result | None:
     """Manage schedules. Without a subcommand, list them."""
-    subcommand = ctx.context.invoked_subcommand
-    if subcommand is None:
-        return _list(ctx.client)
-    if ctx.as_json:
-        raise typer.BadParameter(f"must come after {subcommand}", param_hint="--json")
-    return None
+    return _list(ctx.client) if ctx.lacks_subcommand() else None
 
 
 @group.command("list")

@@ -7,16 +7,27 @@ from typing import Annotated, Any
 import typer
 
 from ..._db._statements import LONGEST_MS
+from ..._options import UNLIMITED
 from ..._retry_window import describe_window, format_window
 from ...client._internal import database_of
 from ...models import RetryWindow
 from ...words import DeadGroup, GroupOrder, Policy
 from .._command import Invocation, Result, command
 from .._input.job_options import RUN_OPTIONS
-from .._input.options import OptionGroup, Queue, choice_option, duration_option, integer_option
+from .._input.options import (
+    OptionGroup,
+    Queue,
+    Reset,
+    choice_option,
+    duration_option,
+    integer_option,
+    limit_option,
+    names_to_reset,
+)
 from .._operations import compatibility
 from .._output.messages import NO_QUEUES
 from .._output.tables import Table
+from .._output.values import format_limit
 
 SETTINGS: dict[str, object] = {
     **RUN_OPTIONS,
@@ -30,7 +41,11 @@ SETTINGS: dict[str, object] = {
     "max_running": Annotated[Any, integer_option("Maximum number of running jobs.")],
     "rate_limit": Annotated[Any, integer_option("Maximum starts per --rate-interval.")],
     "rate_interval": Annotated[Any, duration_option("Window of --rate-limit.")],
-    "group_limit": Annotated[Any, integer_option("Maximum running jobs per group.")],
+    "group_limit": Annotated[Any, limit_option("Maximum running jobs per group")],
+    "group_rate_limit": Annotated[
+        Any, limit_option("Maximum starts per group and --group-rate-interval")
+    ],
+    "group_rate_interval": Annotated[Any, duration_option("Window of --group-rate-limit.")],
     "group_order": Annotated[
         Any, choice_option(GroupOrder, "ORDER", "Order between groups: fifo or round_robin.")
     ],
@@ -74,20 +89,10 @@ def alter(
     ctx: Invocation,
     queue: Queue,
     settings: Settings,
-    reset: Annotated[
-        list[str] | None,
-        typer.Option(metavar="SETTING", help="Restore this setting's default. Repeatable."),
-    ] = None,
+    reset: Reset = None,
 ) -> Result:
     """Change the settings of a queue. Existing jobs keep their retry and expiry settings."""
-    names = [name.replace("-", "_") for name in reset or ()]
-    for name in names:
-        if name not in SETTINGS:
-            raise typer.BadParameter(f"--reset takes one of {', '.join(SETTINGS)}, not {name!r}")
-        if name in settings:
-            raise typer.BadParameter(f"{name} cannot be both set and reset")
-    if not names and not settings:
-        raise typer.BadParameter("give at least one setting or --reset")
+    names = names_to_reset(reset, SETTINGS, settings)
     changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
     status = "altered" if changed else "already has these settings"
     return _with_retry_window(ctx, queue, {"queue": queue, "changed": changed}, status)
@@ -102,8 +107,12 @@ def _with_retry_window(ctx: Invocation, queue: str, value: dict[str, Any], statu
 
 def _arguments(**settings: object) -> dict[str, Any]:
     """Return the settings as arguments of `create_queue` or `alter_queue`."""
-    names = ("group_order", "max_backlog")
+    names = ("group_order", "group_rate_limit", "group_rate_interval", "max_backlog")
     options = {name: settings.pop(name) for name in names if name in settings}
+    if options.get("group_rate_limit") == UNLIMITED:
+        options["group_rate_limit"] = None  # a queue without this option has no limit
+    if isinstance(interval := options.get("group_rate_interval"), timedelta):
+        options["group_rate_interval"] = f"{interval.total_seconds():f} seconds"
     return {**settings, "options": options or None}
 
 
@@ -121,13 +130,17 @@ def queues(ctx: Invocation) -> Result:
         | options.get(row[0], {})
         for row in found
     ]
-    shown = [*TABLE_COLUMNS, *sorted({name for given in options.values() for name in given})]
+    rare = {name for given in options.values() for name in given}
+    rare |= {"group_limit" for row in rows if row["group_limit"] != 1}
+    shown = [*TABLE_COLUMNS, *sorted(rare)]
     names = [name.replace("_", " ") for name in shown]
-    cells = ([_cell(row.get(name)) for name in shown] for row in rows)
+    cells = ([_cell(name, row.get(name)) for name in shown] for row in rows)
     return Result(rows, Table(names, cells, if_empty=NO_QUEUES, optional=names[:0:-1]))
 
 
-def _cell(value: object) -> object:
+def _cell(name: str, value: object) -> object:
+    if name == "group_limit":
+        return format_limit(value)
     return format_window(value) if isinstance(value, RetryWindow) else value
 
 

@@ -1,7 +1,7 @@
 """Helpers that declare options, and the arguments and options that several commands share."""
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Annotated, Any, Self
@@ -12,7 +12,7 @@ from ..._db._statements import FOREVER
 from ...words import Capability
 from .._output.values import single_line
 from .durations import duration
-from .parsers import integer, one_of, size
+from .parsers import integer, limit, one_of, size
 from .timestamps import timestamp
 
 
@@ -72,6 +72,11 @@ def integer_option(description: str, *flags: str, minimum: int | None = None) ->
     return typer.Option(*flags, parser=integer(minimum), metavar="INTEGER", help=description)
 
 
+def limit_option(description: str) -> Any:
+    """Declare an option that takes an integer or the word unlimited."""
+    return typer.Option(parser=limit, metavar="LIMIT", help=f"{description}, or unlimited.")
+
+
 def choice_option(literal: object, metavar: str, description: str, *flags: str) -> Any:
     """Declare an option that takes one of the values of a Literal type."""
     return typer.Option(*flags, parser=one_of(literal), metavar=metavar, help=description)
@@ -96,6 +101,25 @@ Capabilities = Annotated[
 ]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Report the result but change nothing.")]
 Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
+Reset = Annotated[
+    list[str] | None,
+    typer.Option(metavar="SETTING", help="Restore this setting's default. Repeatable."),
+]
+
+
+def names_to_reset(
+    reset: list[str] | None, known: Collection[str], given: Collection[str]
+) -> list[str]:
+    """Return the settings that `--reset` names. It or the `given` settings must name one."""
+    names = [name.replace("-", "_") for name in reset or ()]
+    for name in names:
+        if name not in known:
+            raise typer.BadParameter(f"--reset takes one of {', '.join(known)}, not {name!r}")
+        if name in given:
+            raise typer.BadParameter(f"{name} cannot be both set and reset")
+    if not names and not given:
+        raise typer.BadParameter("give at least one setting or --reset")
+    return names
 
 
 def confirm(question: str, *, yes: bool) -> None:

@@ -9,6 +9,9 @@ from typing import NoReturn, get_args
 import typer
 
 from ..._db import _json
+from ..._options import UNLIMITED
+
+_INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +113,7 @@ def integer(minimum: int | None = None) -> Callable[[object], int]:
     """Return a parser for integers with an optional minimum."""
 
     def parse(text: object) -> int:  # typer also passes defaults, which are already ints
-        if not re.fullmatch(r"[+-]?[0-9]{1,19}", str(text)):
+        if not _INTEGER.fullmatch(str(text)):
             raise typer.BadParameter(f"{text} is not an integer of at most 19 digits")
         value = int(str(text))
         if minimum is not None and value < minimum:
@@ -118,6 +121,15 @@ def integer(minimum: int | None = None) -> Callable[[object], int]:
         return value
 
     return parse
+
+
+def limit(text: str) -> int:
+    """Parse a limit of groups: an integer, or the word unlimited."""
+    if text.lower() == "unlimited":
+        return UNLIMITED
+    if not _INTEGER.fullmatch(text):
+        raise typer.BadParameter(f"{text} is neither an integer of at most 19 digits nor unlimited")
+    return int(text)
 
 
 def size(text: str) -> int:

@@ -104,7 +104,7 @@ def shard_number(client: Client) -> int | None:
 def queue_options(client: Client) -> dict[str, dict[str, object]]:
     """Return the options that are set, by queue."""
     query = (
-        "select queue, name, value, case name when 'max_run_time'"
+        "select queue, name, value, case when name in ('max_run_time', 'group_rate_interval')"
         " then extract(epoch from (value ->> 0)::interval)::double precision end"
         " from {schema}.queue_options order by name"
     )

@@ -13,6 +13,7 @@ from itertools import repeat
 from typing import Any
 
 from ..._controls import CONTROLS
+from ..._options import UNLIMITED
 from ...models import ErrorCount, LetterCount, Unreadable
 
 UNITS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
@@ -124,6 +125,11 @@ def format_duration(span: timedelta) -> str:
             parts.append(f"{remaining // size}{unit}")
             remaining %= size
     return "".join(parts) or "0s"
+
+
+def format_limit(value: object) -> object:
+    """Replace the number that stands for no limit with the word that the options accept."""
+    return "unlimited" if value == UNLIMITED else value
 
 
 def format_cell(value: object) -> str:
