@@ -5,6 +5,7 @@ from .words import JobAction
 ACTION_OUTCOMES: dict[JobAction, str] = {
     "cancel": "cancelled",
     "promote": "promoted",
+    "reschedule": "rescheduled",
     "suspend": "suspended",
     "resume": "resumed",
     "redrive": "redriven",

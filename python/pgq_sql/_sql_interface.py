@@ -213,6 +213,8 @@ FUNCTIONS = {
         "priority"), ()),
     "require_lease": Function("0001", "worker", {"job_id": "bigint", "token": "bigint"}, ("job_id",
         "token"), ()),
+    "reschedule": Function("0003", "job", {"job_id": "bigint", "run_at": "timestamptz",
+        "delay": "interval"}, ("job_id",), ()),
     "reserve_sweep": Function("0003", "worker", {"every": "interval"}, (), ()),
     "restore_job": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "resume": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),

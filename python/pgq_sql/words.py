@@ -10,7 +10,9 @@ Capability: TypeAlias = Literal["producer", "worker", "observer", "admin"]
 DeadGroup: TypeAlias = Literal["skip", "block"]
 DedupMode: TypeAlias = Literal["ignore", "replace", "debounce"]
 GroupOrder: TypeAlias = Literal["fifo", "round_robin"]
-JobAction: TypeAlias = Literal["cancel", "promote", "suspend", "resume", "redrive", "discard"]
+JobAction: TypeAlias = Literal[
+    "cancel", "promote", "reschedule", "suspend", "resume", "redrive", "discard"
+]
 Misfire: TypeAlias = Literal["skip", "one", "all"]
 Overlap: TypeAlias = Literal["allow", "skip"]
 OnDead: TypeAlias = Literal["run", "cancel", "hold"]
@@ -37,6 +39,7 @@ Cancelled: TypeAlias = Literal["cancelled", "has children", "gone"]
 DeadLettered: TypeAlias = Literal["dead", "running", "gone"]
 Discarded: TypeAlias = Literal["discarded", "live", "dead", "gone"]
 Promoted: TypeAlias = Literal["promoted", "ready", "waiting", "running", "suspended", "gone"]
+Rescheduled: TypeAlias = Literal["rescheduled", "running", "gone"]
 Reprioritized: TypeAlias = Literal[
     "reprioritized", "ready", "scheduled", "waiting", "suspended", "running", "gone"
 ]

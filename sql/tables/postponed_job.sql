@@ -2,7 +2,8 @@
 -- continue.
 --
 -- The row distinguishes that time from a delay that a caller chose, which _wake_groups must keep.
--- It applies only while the job still has this run_at, so nothing that changes a job deletes it.
+-- It applies only while the job still has this run_at, so other changes of the job need not delete
+-- it. reschedule does, because its caller may choose the same time.
 create table postponed_job (
   queue_id bigint not null,
   group_key text collate "C" not null,

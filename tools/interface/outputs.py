@@ -64,6 +64,8 @@ resume-jobs READY
 resume-jobs --queue new
 promote READY
 promote --queue new
+reschedule READY --delay 0
+reschedule --queue new --delay 0
 cancel READY
 cancel READY --cascade
 cancel --queue new --yes

@@ -165,6 +165,24 @@ def _interval(name: str, value: object) -> timedelta | str:
     return value
 
 
+def with_run_time(
+    action: str, conditions: Mapping[str, object], run_at: object, delay: object
+) -> Mapping[str, object]:
+    """Return the filter for `change_jobs`, which also holds the time of the action reschedule."""
+    given = (run_at is not None) + (delay is not None)
+    if action != "reschedule":
+        if given:
+            raise InvalidArgument('run_at and delay require the action "reschedule"')
+        return conditions
+    if given != 1:
+        raise InvalidArgument("exactly one of run_at and delay is required")
+    if not isinstance(conditions, Mapping):
+        raise _type_error("filter", "a mapping", conditions)
+    if run_at is None:
+        return {**conditions, "new_delay": _interval("delay", delay)}
+    return {**conditions, "new_run_at": aware("run_at", run_at).isoformat()}
+
+
 def aware(name: str, value: object) -> datetime:
     """Return the value if it is a datetime that has a time zone."""
     if not isinstance(value, datetime):

@@ -39,7 +39,7 @@ COMMANDS = {
         ("Manage", "enqueue", "enqueue"),
         ("Manage", "topics", "publish subscribe unsubscribe"),
         ("Manage", "dead", "redrive discard unblock"),
-        ("Manage", "control", "cancel promote suspend resume-jobs"),
+        ("Manage", "control", "cancel promote reschedule suspend resume-jobs"),
         ("Manage", "control", "restore dead-letter discard-done release-key"),
         ("Manage", "queues", "purge pause resume sweep"),
         ("Manage", "transfer", "export import"),

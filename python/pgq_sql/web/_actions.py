@@ -5,10 +5,14 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 
+from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
+from .._db._conninfo import Connection
 from .._sql_interface import FUNCTIONS
+from ._database import OLDEST_RELEASE
 from ._outcomes import Outcome, unchanged_in
 from ._queries import Row, client_of, select
 
@@ -22,6 +26,10 @@ class JobAction:
     effect: str
     warning: str = ""
     """What the user loses. An action with a warning always asks for confirmation."""
+    needs_time: bool = False
+    """Whether it takes a run time, which the user enters on the confirmation page."""
+    release: str = OLDEST_RELEASE
+    """The first schema release that has it."""
 
 
 _PENDING = ("ready", "scheduled", "waiting")
@@ -29,6 +37,13 @@ LIVE = (*_PENDING, "suspended", "running")
 
 JOB_ACTIONS = {
     "promote": JobAction("promoted", ("scheduled",), "A promoted job is due immediately."),
+    "reschedule": JobAction(
+        "rescheduled",
+        (*_PENDING, "suspended"),
+        "A rescheduled job is due at the new time. A suspended job stays suspended.",
+        needs_time=True,
+        release="0003",
+    ),
     "suspend": JobAction(
         "suspended", _PENDING, "A suspended job does not run until it is resumed."
     ),
@@ -50,9 +65,34 @@ JOB_ACTIONS = {
     ),
 }
 
-CHANGE_COLUMNS = FUNCTIONS["change_jobs"].columns
-CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb, cursor => %(cursor)s::text,
-  n => %(n)s::integer, dry_run => %(dry_run)s::boolean, cascade => %(cascade)s::boolean)"""
+_CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb || %(time)s::jsonb,
+  cursor => %(cursor)s::text, n => %(n)s::integer, dry_run => %(dry_run)s::boolean,
+  cascade => %(cascade)s::boolean)"""
+
+
+def change_jobs(request: Request, conn: Connection | None, **values: object) -> list[Row]:
+    """Call `change_jobs`. A dry run before the user has entered a time uses any time."""
+    time = {}
+    if JOB_ACTIONS[str(values["action"])].needs_time:
+        time = entered_time(request) if request.method == "POST" else {"new_delay": "0"}
+    columns = FUNCTIONS["change_jobs"].columns
+    return select(request, columns, _CHANGE, conn, time=json.dumps(time), **values)
+
+
+def entered_time(request: Request) -> dict[str, str]:
+    """Return the form's run time as a key for `change_jobs`, or nothing if the action has none."""
+    if not JOB_ACTIONS[request.path_params["action"]].needs_time:
+        return {}
+    run_at, delay = (request.state.form.get(name, "").strip() for name in ("run_at", "delay"))
+    if bool(run_at) == bool(delay):
+        raise HTTPException(400, "Enter either a time or a delay.")
+    if delay:
+        return {"new_delay": delay}
+    try:
+        moment = datetime.fromisoformat(run_at)
+    except ValueError:
+        raise HTTPException(400, "The time must be written as 2030-01-31T12:00.") from None
+    return {"new_run_at": moment.replace(tzinfo=moment.tzinfo or UTC).isoformat()}
 
 
 def outcomes_of(rows: Iterable[Row]) -> list[Outcome]:
@@ -75,7 +115,7 @@ def preview(request: Request, name: str, job: Row) -> list[Outcome]:
         has_children = any(row.unfinished for row in counts)
         return [("has children" if has_children else "cancelled", job["job_id"])]
     values = only(name, job["job_id"]) | {"dry_run": True, "cascade": False}
-    return outcomes_of(select(request, CHANGE_COLUMNS, CHANGE, None, **values))
+    return outcomes_of(change_jobs(request, None, **values))
 
 
 def offered(request: Request, states: Iterable[str]) -> dict[str, JobAction]:
@@ -84,7 +124,9 @@ def offered(request: Request, states: Iterable[str]) -> dict[str, JobAction]:
     return {
         name: action
         for name, action in JOB_ACTIONS.items()
-        if "change matching jobs" in request.state.allowed and present.intersection(action.states)
+        if "change matching jobs" in request.state.allowed
+        and request.state.access.release >= action.release
+        and present.intersection(action.states)
     }
 
 
@@ -102,7 +144,7 @@ def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
         outcomes = [outcome for outcome, _ in preview(request, name, job)]
         has_children |= "has children" in outcomes
         if count := outcomes.count(action.success):
-            found[name] = (name, bool(action.warning) or count > 1)
+            found[name] = (name, bool(action.warning) or action.needs_time or count > 1)
     if has_children and job["parent_id"]:
         found["cancel-subtree"] = ("cancel with descendants", True)
     if "cancel tree" in allowed and job["state"] in LIVE and (has_children or job["parent_id"]):

@@ -16,7 +16,7 @@ from starlette.responses import Response
 
 from .._db._conninfo import Connection
 from . import _filter
-from ._actions import CHANGE, CHANGE_COLUMNS, JOB_ACTIONS, LIVE, only, outcomes_of, preview
+from ._actions import JOB_ACTIONS, LIVE, change_jobs, entered_time, only, outcomes_of, preview
 from ._confirmation import (
     UNCHANGED,
     apply_checked,
@@ -25,6 +25,7 @@ from ._confirmation import (
     confirmed_ids,
     confirmed_number,
 )
+from ._endpoint import requires_release
 from ._jobs import find_job
 from ._outcomes import Outcome, Result, unchanged_in
 from ._queries import PAGE, Row, client_of, integer, select
@@ -43,6 +44,8 @@ def _name(request: Request) -> str:
     name: str = request.path_params["action"]
     if name not in JOB_ACTIONS:
         raise HTTPException(404, f"The action must be one of {', '.join(JOB_ACTIONS)}.")
+    if request.state.access.release < (release := JOB_ACTIONS[name].release):
+        raise HTTPException(403, requires_release(release))
     return name
 
 
@@ -50,7 +53,7 @@ def _change(
     request: Request, conn: Connection | None, dry_run: bool, **values: object
 ) -> list[Row]:
     values = {"cursor": None, "n": BATCH, "cascade": False, "dry_run": dry_run} | values
-    return select(request, CHANGE_COLUMNS, CHANGE, conn, **values)
+    return change_jobs(request, conn, **values)
 
 
 def _change_confirmed(request: Request, named: int = 0, /, **values: object) -> list[Outcome]:
@@ -65,9 +68,9 @@ def _about(job: Row) -> Row:
     return {"job": f"#{job['job_id']}", "queue": job["queue"], "state": job["state"]}
 
 
-def _result_for(job: Row, outcomes: Sequence[Outcome]) -> Result:
+def _result_for(job: Row, outcomes: Sequence[Outcome], **logged: str) -> Result:
     """Return to the job's page, unless the job may have been deleted."""
-    subject = {"job": job["job_id"], "queue": job["queue"]}
+    subject = {"job": job["job_id"], "queue": job["queue"], **logged}
     if any(outcome in ("cancelled", "discarded", "gone") for outcome, _ in outcomes):
         return Result(subject, outcomes, "/jobs", {"queue": job["queue"]})
     return Result(subject, outcomes, f"/jobs/{job['job_id']}")
@@ -93,7 +96,7 @@ def one(request: Request) -> Result:
         outcomes = _change_confirmed(request, 1, **values)
     else:
         outcomes = outcomes_of(_change(request, None, False, **values))
-    return _result_for(job, outcomes or [("skipped", job["job_id"])])
+    return _result_for(job, outcomes or [("skipped", job["job_id"])], **entered_time(request))
 
 
 def _top(request: Request, job: Row, whole: bool) -> int:
@@ -185,7 +188,7 @@ def selected(request: Request) -> Result:
     others = _change_ids(request, name, set(ids) - confirmed, None, True)
     outcomes += [one for one in others if one[0] != JOB_ACTIONS[name].success and one[1] in ids]
     outcomes += _omitted(request, name, ids, outcomes)
-    return Result({"jobs": ids}, outcomes, "/jobs", listing)
+    return Result({"jobs": ids, **entered_time(request)}, outcomes, "/jobs", listing)
 
 
 def ask_matching(request: Request) -> Response:
@@ -212,7 +215,7 @@ def matching(request: Request) -> Result:
         outcomes += [("skipped", one) for one in sorted(listed - {one for _, one in outcomes})]
     else:
         outcomes += [("skipped", None)] * (min(count, BATCH) - len(outcomes))
-    return Result(given, outcomes, "/jobs", given)
+    return Result(given | entered_time(request), outcomes, "/jobs", given)
 
 
 def ask_letters(request: Request) -> Response:

@@ -34,6 +34,7 @@ def ask(
     warning: str = "",
     notes: Sequence[str] = (),
     fields: Mapping[str, object] | None = None,
+    needs_time: bool = False,
 ) -> Response:
     """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
     return render(
@@ -48,6 +49,7 @@ def ask(
         warning=warning,
         notes=notes,
         fields=fields or {},
+        needs_time=needs_time,
     )
 
 
@@ -73,6 +75,7 @@ def ask_about_jobs(
         button=button if ids else None,
         effect=action.effect,
         warning=action.warning,
+        needs_time=action.needs_time,
         notes=[*messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
     )

@@ -17,6 +17,11 @@ from ._outcomes import Result
 from ._render import redirect
 
 
+def requires_release(release: str) -> str:
+    """Return the message for an action that the installed schema lacks."""
+    return f"This action requires schema release {release}. Run `pgq migrate`."
+
+
 @dataclass(frozen=True)
 class Action:
     """A change that a user can make. The application checks the CSRF token of every POST."""
@@ -37,7 +42,7 @@ class Action:
         if not access.can_change:
             return "This dashboard is read-only."
         if access.release < (release := max(self.release, FUNCTIONS[self.function].release)):
-            return f"This action requires schema release {release}. Run `pgq migrate`."
+            return requires_release(release)
         if self.function not in access.functions:
             return f"The dashboard's database role may not call {self.function}; see `pgq grant`."
         return None

@@ -13,6 +13,7 @@ declare
   states constant jsonb := '{
     "cancel": ["ready", "scheduled", "waiting", "suspended", "running"],
     "promote": ["scheduled"],
+    "reschedule": ["ready", "scheduled", "waiting", "suspended"],
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "redrive": ["dead"],

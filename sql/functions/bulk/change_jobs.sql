@@ -1,7 +1,8 @@
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _cancel_batch, _change_live_batch or _change_dead_batch.
--- Raises: as _action_filter and _change_dead_batch; 22023 for other invalid arguments.
+-- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch or _change_dead_batch.
+-- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
+--         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
 --         batch. The batches therefore end although jobs keep arriving or dying again.
 create or replace function change_jobs(
@@ -24,10 +25,15 @@ set jit = off
 as $$
 declare
   selection jsonb;
+  new_run_at timestamptz;
   max_id bigint;
   ids bigint[];
 begin
   perform _check_caller('change_jobs');
+  if action = 'reschedule' then
+    new_run_at := _filter_run_time(filter);
+    filter := filter - '{new_run_at,new_delay}'::text[];
+  end if;
   selection := _action_filter(action, filter);
   if num_nulls(n, dry_run, cascade) > 0 then
     raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
@@ -57,6 +63,8 @@ begin
     select * from _change_live_batch(action, selection, ids, dry_run)
     where action in ('promote', 'suspend', 'resume')
     union all
+    select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action in ('redrive', 'discard')
   ) c (id, result) using (id)
@@ -65,8 +73,10 @@ end
 $$;
 
 comment on function change_jobs is
-  'Applies an action (cancel, promote, suspend, resume, redrive or discard) to the next n jobs '
-  'that match a filter; see find_jobs. The filter must not be empty. Returns one row per job, in '
+  'Applies an action (cancel, promote, reschedule, suspend, resume, redrive or discard) to the '
+  'next n jobs that match a filter; see find_jobs. The filter must not be empty. For reschedule, '
+  'add the key new_run_at or new_delay to it. '
+  'Returns one row per job, in '
   'id order, including other members of a tree that is cancelled or redriven. The outcome is '
   '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
   'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '

@@ -50,14 +50,6 @@ begin
         detail = format('priority = %s', priority),
         hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
-  if delay is not null then
-    perform _check_duration('delay', delay);
-  end if;
-  if not _is_valid_run_at(run_at, _now()) then
-    raise exception 'run_at is out of range'
-      using errcode = '22023',
-        detail = format('run_at = %s', run_at),
-        hint = 'Use a finite time at most 285 years from now. A past time means now.';
-  end if;
+  perform _check_run_time(run_at, delay);
 end
 $$;

@@ -42,6 +42,16 @@ begin
       where x.id = p.job_id and x.run_at = p.run_at and x.resume_at < x.run_at
       for no key update
     ) j);
+  -- While this call waited for a job, reschedule may have given it the same time.
+  ids := array(
+    select u.job_id
+    from unnest(postponed) u
+    where u.job_id = any (ids)
+      and exists (
+        select from postponed_job p
+        where p.queue_id = u.queue_id and p.group_key = u.group_key and p.run_at = u.run_at
+          and p.job_id = u.job_id
+        offset 0));
   if ids <> '{}' then
     stamp := _register_job_lanes(ids);
     update job j set run_at = stamp where j.id = any (ids);

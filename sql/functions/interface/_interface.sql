@@ -85,6 +85,7 @@ as $$
       ('resume', 'function', '{admin}', '0001', 'job'),
       ('pause_children', 'function', '{admin}', '0001', 'job'),
       ('resume_children', 'function', '{admin}', '0001', 'job'),
+      ('reschedule', 'function', '{admin}', '0003', 'job'),
       ('reprioritize', 'function', '{admin}', '0001', 'job'),
       ('redrive', 'function', '{admin}', '0001', 'custom'),
       ('redrive_queue', 'function', '{admin}', '0001', 'custom'),

@@ -173,6 +173,16 @@ def reprioritize(cell, priority, retried=False):
         cell.expected.run_at = None
 
 
+@operation("reschedule", "reschedule", slow=True)
+@operation("reschedule retried", "reschedule", slow=True, retried=True)
+def reschedule(cell, retried=False):
+    if retried:
+        retry(cell, "one")
+    due = cell.now + SECOND
+    assert cell.client.reschedule(cell.job().job_id, due) == "rescheduled"
+    cell.expected.run_at = due
+
+
 @operation("release_dedup_key", "release_dedup_key", job={"dedup_key": "k"}, slow=True)
 def release_dedup_key(cell):
     held = cell.settings.get("policy") != "singleton"  # That policy uses the key as a group key.

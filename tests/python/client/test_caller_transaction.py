@@ -154,6 +154,7 @@ def call_every_method(call, role, forever):
     record("suspend", many[2].job_id)
     record("resume", many[2].job_id)
     record("reprioritize", many[2].job_id, 3)
+    record("reschedule", one.job_id + 1, delay=timedelta(hours=1))
     record("promote", one.job_id + 1)
     record("cancel", many[3].job_id)
     (kept,) = record("claim", "kept", SPECIAL[:30])

@@ -169,6 +169,7 @@ CALLS = {
     "resume": "resume({suspended})",
     "pause_children": "pause_children({parent})",
     "resume_children": "resume_children({parent})",
+    "reschedule": "reschedule({waiting}, delay => '1 hour')",
     "reprioritize": "reprioritize({waiting}, 5)",
     "redrive": ["redrive(array[{dead}])", "redrive(queue => 'q', n => 5)"],
     "redrive_queue": "redrive_queue('letters')",

@@ -88,9 +88,9 @@ def test_cancel_a_tree(web, client):
     (root,) = [job.job_id for job in jobs if not job.parent_id]
     (middle,) = parents - {None, root}
     (leaf,) = [job.job_id for job in jobs if job.parent_id == middle]
-    assert offers(web, root) == ["suspend", "cancel-tree", "copy"]
-    assert offers(web, middle) == ["suspend", "cancel-subtree", "cancel-tree", "copy"]
-    assert offers(web, leaf) == ["suspend", "cancel", "cancel-tree", "copy"]
+    assert offers(web, root) == ["reschedule", "suspend", "cancel-tree", "copy"]
+    assert offers(web, middle) == ["reschedule", "suspend", "cancel-subtree", "cancel-tree", "copy"]
+    assert offers(web, leaf) == ["reschedule", "suspend", "cancel", "cancel-tree", "copy"]
     assert "No jobs to cancel" in web.get(f"/jobs/{root}/cancel").text
     refused = web.post(f"/jobs/{root}/cancel", data={"csrf_token": web.cookies["pgq_csrf"]})
     assert "its unfinished children must be cancelled with it" in refused.text
@@ -150,7 +150,7 @@ def test_a_copy_needs_the_producer_capability(client, role):
     client.enqueue("q")
     client.grant_access(conninfo_to_dict(dsn)["user"], "admin")
     with opened(dsn) as web:
-        assert offers(web, 1) == ["suspend", "cancel"]
+        assert offers(web, 1) == ["reschedule", "suspend", "cancel"]
         assert "may not call enqueue" in web.get("/jobs/1/copy").text
         client.grant_access(conninfo_to_dict(dsn)["user"], "producer")
         assert "1 job enqueued" in submit(web, web.get("/jobs/1/copy"), "Enqueue a copy").text

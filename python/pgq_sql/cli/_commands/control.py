@@ -1,7 +1,7 @@
 """Commands that change live and finished jobs, and release dedup keys."""
 
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
@@ -10,7 +10,7 @@ from ...filters import JobFilter
 from ...words import JobAction
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
-from .._input.options import DryRun, Queue, Yes, id_argument
+from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, timestamp_option
 from .._operations.changes import NO_CHANGE_NEEDED, call_for_each, change_matching
 from .._output.tables import Table
 
@@ -30,7 +30,8 @@ def cancel(
     dry_run: DryRun = False,
 ) -> Result:
     """Cancel live jobs, including running ones. Exit with 1 if any is not cancelled."""
-    return _change(ctx, "cancel", job_ids, job_filter, dry_run, cascade=cascade, yes=yes)
+    options = {"cascade": True} if cascade else {}
+    return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)
 
 
 @command("admin")
@@ -43,6 +44,22 @@ def promote(
 ) -> Result:
     """Make scheduled or retrying jobs due now. Exit with 1 if any cannot run."""
     return _change(ctx, "promote", job_ids, job_filter, dry_run)
+
+
+@command("admin")
+def reschedule(
+    ctx: Invocation,
+    job_ids: OptionalIds = None,
+    *,
+    run_at: Annotated[Any, timestamp_option("The new time, such as 2030-01-31T12:00:00Z.")] = None,
+    delay: Annotated[Any, duration_option("The new time, as a delay from now.")] = None,
+    job_filter: Filter,
+    dry_run: DryRun = False,
+) -> Result:
+    """Move jobs to an earlier or later time. Exit with 1 if any is running or not live."""
+    if (run_at is None) == (delay is None):
+        raise typer.BadParameter("specify exactly one of --run-at or --delay")
+    return _change(ctx, "reschedule", job_ids, job_filter, dry_run, run_at=run_at, delay=delay)
 
 
 @command("admin")
@@ -72,15 +89,14 @@ def _change(
     job_filter: JobFilter,
     dry_run: bool,
     *,
-    cascade: bool = False,
     yes: bool = True,
+    **options: Any,
 ) -> Result:
+    """Apply an action to ids or a filter. `options` are further arguments of the client method."""
     check_selection({"ids": job_ids, A_FILTER: job_filter}, {"--dry-run": dry_run})
     if not job_ids:
-        return change_matching(
-            ctx, action, job_filter, dry_run=dry_run, cascade=cascade, confirmed=yes
-        )
-    results = call_for_each(ctx.client, action, job_ids, **({"cascade": True} if cascade else {}))
+        return change_matching(ctx, action, job_filter, dry_run=dry_run, confirmed=yes, **options)
+    results = call_for_each(ctx.client, action, job_ids, **options)
     return _outcomes(results, ACTION_OUTCOMES[action], *NO_CHANGE_NEEDED.get(action, ()))
 
 

@@ -85,10 +85,13 @@ def change_matching(
     *,
     dry_run: bool,
     n: int | None = None,
-    cascade: bool = False,
     confirmed: bool = True,
+    **options: Any,
 ) -> Result:
-    """Change the jobs that match a filter, one transaction per batch, and count the outcomes."""
+    """Change the jobs that match a filter, one transaction per batch, and count the outcomes.
+
+    `options` are further arguments of `Client.change_jobs`.
+    """
     client, success = ctx.client, ACTION_OUTCOMES[action]
     job_filter = with_stored_pattern(client, job_filter)
     skipped: dict[int, str] = {}
@@ -101,7 +104,7 @@ def change_matching(
         changed.clear()
         try:
             with progress("found" if dry_run else success, total, quiet=ctx.as_json) as show:
-                for batch in _batches(client, action, job_filter, cursor, n, dry_run, cascade):
+                for batch in _batches(client, action, job_filter, cursor, n, dry_run, options):
                     counts.update(job.outcome for job in batch)
                     skipped.update((job.job_id, job.outcome) for job in batch if not job.changed)
                     changed.update(job.job_id for job in batch if job.changed)
@@ -145,13 +148,13 @@ def _batches(
     cursor: str | None,
     n: int | None,
     dry_run: bool,
-    cascade: bool,
+    options: Mapping[str, Any],
 ) -> Iterator[list[JobChange]]:
     """Yield the outcomes of each batch, until there is no batch left or `n` jobs have one."""
     seen: set[int] = set()  # several batches can report the same member of a tree
     while (size := BATCH if n is None else min(BATCH, n - len(seen))) > 0:
         batch = client.change_jobs(
-            action, job_filter, cursor=cursor, n=size, dry_run=dry_run, cascade=cascade
+            action, job_filter, cursor=cursor, n=size, dry_run=dry_run, **options
         )
         yield [job for job in batch if job.job_id not in seen]
         seen.update(job.job_id for job in batch)

@@ -5,7 +5,10 @@
 
 from __future__ import annotations
 
+from datetime import datetime, timedelta
+
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._statements import with_run_time
 from ...filters import JobFilter
 from ...models import ErrorCount, JobChange, JobState
 from ...words import JobAction
@@ -46,6 +49,8 @@ class Filtering(BaseClient):
         n: int = 1000,
         dry_run: bool = False,
         cascade: bool = False,
+        run_at: datetime | None = None,
+        delay: timedelta | None = None,
         conn: AsyncJoinable | None = None,
     ) -> list[JobChange]:
         """Apply an action to the next `n` matching jobs, and return the outcome for each.
@@ -53,12 +58,14 @@ class Filtering(BaseClient):
         To continue, pass a result's `next_cursor` as `cursor`, until it is None or the list is
         empty. With `cascade`, cancel includes descendants that do not match. The result includes
         the jobs that were skipped: `changed` is false, and `outcome` is the reason.
+
+        The action reschedule requires either `run_at` or `delay`, and schema release 0003.
         """
         rows = await self._rows(
             conn,
             "change_jobs",
             action=action,
-            filter=filter,
+            filter=with_run_time(action, filter, run_at, delay),
             cursor=cursor,
             n=n,
             dry_run=dry_run,

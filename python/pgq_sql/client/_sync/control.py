@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import sql_arguments
@@ -18,6 +18,7 @@ from ...words import (
     Policy,
     Promoted,
     Reprioritized,
+    Rescheduled,
     Restored,
     Resumed,
     Suspended,
@@ -200,6 +201,23 @@ class Controlling(BaseClient):
     def promote(self, job_id: int, *, conn: Joinable | None = None) -> Promoted:
         """Make a scheduled or retrying job due now."""
         outcome: Promoted = self._value(conn, "promote", job_id=job_id)
+        return outcome
+
+    def reschedule(
+        self,
+        job_id: int,
+        run_at: datetime | None = None,
+        *,
+        delay: timedelta | None = None,
+        conn: Joinable | None = None,
+    ) -> Rescheduled:
+        """Move a job that is not running to `run_at`, or to `delay` from now.
+
+        Pass exactly one of them. Requires schema release 0003.
+        """
+        outcome: Rescheduled = self._value(
+            conn, "reschedule", job_id=job_id, run_at=run_at, delay=delay
+        )
         return outcome
 
     def suspend(self, job_id: int, *, conn: Joinable | None = None) -> Suspended:

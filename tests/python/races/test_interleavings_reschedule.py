@@ -1,0 +1,71 @@
+"""Races between reschedule and claims, replacements, acks and the end of a group's pause."""
+
+import pytest
+
+from harness.races.interleaving import Race
+
+ENQUEUE = "job_id from enqueue('q')"
+SCHEDULE = "job_id from enqueue('q', delay => '1 hour')"
+GROUPED = "job_id from enqueue('q', group_key => 'g')"
+CLAIM = "job_id from claim('q', 'w', 10)"
+REPLACE = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
+LATER = "reschedule(1, delay => '1 day')"
+NOW = "reschedule(1, '2001-01-01Z')"
+PAUSE = "pause_group('q', 'g', duration => '10 min')"
+RESUME = "resume_group('q', 'g')"
+TO_END_OF_PAUSE = "reschedule(1, (select run_at from job where id = 1))"
+
+SCHEDULED = [(1, "scheduled", 0, 0)]
+RUNNING = [(1, "running", 1, 1)]
+
+
+@pytest.mark.parametrize(
+    "race",
+    [
+        Race([ENQUEUE], LATER, CLAIM, None, SCHEDULED, then={CLAIM: None}),
+        Race([ENQUEUE], LATER, CLAIM, None, RUNNING, commits=False, then={CLAIM: 1}),
+        Race([ENQUEUE], CLAIM, LATER, "running", RUNNING, waits=True),
+        Race([ENQUEUE], CLAIM, LATER, "rescheduled", SCHEDULED, commits=False, waits=True),
+        Race([ENQUEUE], "cancel(1)", LATER, "gone", [], waits=True),
+        Race([SCHEDULE], NOW, CLAIM, None, RUNNING, then={CLAIM: 1}),
+        Race(
+            [SCHEDULE],
+            "reprioritize(1, 5)",
+            NOW,
+            "rescheduled",
+            RUNNING,
+            waits=True,
+            then={CLAIM: 1},
+        ),
+        Race([REPLACE], REPLACE, LATER, "rescheduled", SCHEDULED, waits=True),
+        Race(
+            [GROUPED, GROUPED, GROUPED, CLAIM],
+            "ack(1, 1)",
+            "reschedule(2, delay => '1 day')",
+            "rescheduled",
+            [(2, "scheduled", 0, 0), (3, "running", 1, 1)],
+            waits=True,
+            then={CLAIM: 3},
+        ),
+        Race(
+            [GROUPED, GROUPED, GROUPED, CLAIM],
+            "reschedule(2, delay => '1 day')",
+            "ack(1, 1)",
+            "acked",
+            [(2, "scheduled", 0, 0), (3, "running", 1, 1)],
+            then={CLAIM: 3},
+        ),
+        Race(
+            [GROUPED, PAUSE, CLAIM],
+            TO_END_OF_PAUSE,
+            RESUME,
+            True,
+            SCHEDULED,
+            waits=True,
+            then={CLAIM: None},
+        ),
+    ],
+    ids=str,
+)
+def test_races_of_reschedule(stage, race):
+    stage.race(race)
