@@ -74,8 +74,14 @@ class Expected:
     key_released: bool = False
     whole_tree: bool = False
     """The operation applied to the job's parent too."""
+    rescheduled: bool = False
     retry_due: datetime | None = None
     """The job has ended, and its last attempt was due at this time."""
+
+    @property
+    def left_its_position(self):
+        """A rescheduled job joins its group again, unless it holds a slot."""
+        return self.rescheduled and not self.claims
 
     @property
     def live(self):

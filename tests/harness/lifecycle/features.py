@@ -74,7 +74,8 @@ class Scheduled(Feature):
         if not expected.live:
             assert cell.run_rounds() == "a"
         elif expected.run_at is None or expected.run_at <= cell.now + BACKOFF:
-            assert cell.run_rounds() in (["x a"] if "group_key" in self.job else ["xa", "ax"])
+            in_group = "a x" if expected.left_its_position else "x a"
+            assert cell.run_rounds() in ([in_group] if "group_key" in self.job else ["xa", "ax"])
         else:
             assert (cell.run_rounds(), cell.state()) == ("a", "scheduled")
 
@@ -86,6 +87,8 @@ class Expiring(Feature):
         if expected.live:
             returned = expected.fate in ("restored", "redriven")
             start = expected.fate_at if returned else expected.enqueued_at
+            if expected.rescheduled:
+                start = expected.run_at
             assert cell.job().expires_at == start + HOUR
             cell.advance(start + HOUR - cell.now)
             assert cell.run_round() == []
@@ -130,7 +133,7 @@ class Group(Feature):
             assert cell.add(payload, **self.job) == "inserted"
 
     def order(self, expected):
-        if expected.fate in ("removed", "restored"):
+        if expected.fate in ("removed", "restored") or expected.left_its_position:
             return "abcx" * expected.live
         return "x" * expected.live + "abc"
 

@@ -180,7 +180,7 @@ def reschedule(cell, retried=False):
         retry(cell, "one")
     due = cell.now + SECOND
     assert cell.client.reschedule(cell.job().job_id, due) == "rescheduled"
-    cell.expected.run_at = due
+    cell.expected.run_at, cell.expected.rescheduled = due, True
 
 
 @operation("release_dedup_key", "release_dedup_key", job={"dedup_key": "k"}, slow=True)

@@ -236,13 +236,13 @@ def test_cancel(database, client):
 
 
 def test_reschedule(database, client):
-    client.enqueue_many("q", range(3))
-    client.claim("q", "w")
+    client.enqueue_many("mails", range(3))
+    client.claim("mails", "w")
     result = pgq_json(database, "reschedule", "2", "--run-at", "2100-01-31T12:00:00+01:00")
     assert result == [{"job_id": 2, "outcome": "rescheduled"}]
     assert client.get_job(2).run_at.timestamp() == 4105076400
     for option in (["--delay", "1h"], ["--run-at", "2100-01-31T12:00:00Z"]):
-        assert pgq_json(database, "reschedule", "--queue", "q", *option) == {"rescheduled": 2}
+        assert pgq_json(database, "reschedule", "--queue", "mails", *option) == {"rescheduled": 2}
         assert client.count_matching({"state": "scheduled"}) == 2
     assert "running" in pgq(database, "reschedule", "1", "--delay", "0", fails=True).stdout
     assert "--run-at or --delay" in pgq(database, "reschedule", "2", fails=True).stderr
