@@ -1395,7 +1395,8 @@ comment on column group_throttle.starts is 'Number of starts in each bucket.';
 -- continue.
 --
 -- The row distinguishes that time from a delay that a caller chose, which _wake_groups must keep.
--- It applies only while the job still has this run_at, so nothing that changes a job deletes it.
+-- It applies only while the job still has this run_at, so other changes of the job need not delete
+-- it. reschedule does, because its caller may choose the same time.
 create table postponed_job (
   queue_id bigint not null,
   group_key text collate "C" not null,
@@ -2910,6 +2911,7 @@ as $$
       ('resume', 'function', '{admin}', '0001', 'job'),
       ('pause_children', 'function', '{admin}', '0001', 'job'),
       ('resume_children', 'function', '{admin}', '0001', 'job'),
+      ('reschedule', 'function', '{admin}', '0003', 'job'),
       ('reprioritize', 'function', '{admin}', '0001', 'job'),
       ('redrive', 'function', '{admin}', '0001', 'custom'),
       ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
@@ -3573,15 +3575,7 @@ begin
         detail = format('priority = %s', priority),
         hint = 'The range is -32768 to 32767; higher runs first.';
   end if;
-  if delay is not null then
-    perform _check_duration('delay', delay);
-  end if;
-  if not _is_valid_run_at(run_at, _now()) then
-    raise exception 'run_at is out of range'
-      using errcode = '22023',
-        detail = format('run_at = %s', run_at),
-        hint = 'Use a finite time at most 285 years from now. A past time means now.';
-  end if;
+  perform _check_run_time(run_at, delay);
 end
 $$;
 
@@ -3804,6 +3798,29 @@ end
 $$;
 
 comment on function _check_run_options is 'Private: validates the lease, expiry and retry options of a job or queue. Null is accepted.';
+
+-- _check_run_time: rejects a run_at or delay that is out of range. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_run_time(run_at timestamptz, delay interval)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_duration('delay', delay);
+  if not _is_valid_run_at(run_at, _now()) then
+    raise exception 'run_at is out of range'
+      using errcode = '22023',
+        detail = format('run_at = %s', run_at),
+        hint = 'Use a finite time at most 285 years from now. A past time means now.';
+  end if;
+end
+$$;
+
+comment on function _check_run_time is 'Private: rejects a run_at or delay that is out of range. Null is accepted.';
 
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
 -- with _fixed_interval applied to its run options.
@@ -9406,6 +9423,16 @@ begin
       where x.id = p.job_id and x.run_at = p.run_at and x.resume_at < x.run_at
       for no key update
     ) j);
+  -- While this call waited for a job, reschedule may have given it the same time.
+  ids := array(
+    select u.job_id
+    from unnest(postponed) u
+    where u.job_id = any (ids)
+      and exists (
+        select from postponed_job p
+        where p.queue_id = u.queue_id and p.group_key = u.group_key and p.run_at = u.run_at
+          and p.job_id = u.job_id
+        offset 0));
   if ids <> '{}' then
     stamp := _register_job_lanes(ids);
     update job j set run_at = stamp where j.id = any (ids);
@@ -15621,6 +15648,27 @@ $$;
 
 comment on function _lock_jobs is 'Private: locks live jobs, and optionally their descendants. Returns the ids that it locked.';
 
+-- _new_run_time: validates the arguments of reschedule and returns the time that they specify.
+--
+-- Locks:  none.
+-- Raises: as _check_run_time; 22023 unless exactly one argument is given.
+create or replace function _new_run_time(run_at timestamptz, delay interval)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if num_nonnulls(run_at, delay) <> 1 then
+    raise exception 'exactly one of run_at and delay is required' using errcode = '22023';
+  end if;
+  perform _check_run_time(run_at, delay);
+  return coalesce(run_at, _now() + _fixed_interval(delay));
+end
+$$;
+
+comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
+
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
 -- Locks:  none.
@@ -15772,6 +15820,85 @@ end
 $$;
 
 comment on function _set_queue_options is 'Private: stores validated queue options, and returns whether any changed.';
+
+-- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
+--
+-- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
+--         _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
+--         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
+--         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
+--         moves to the future is queued again, and passes its turn to the next parked job.
+--         Without its rows in postponed_job, _wake_groups leaves the job alone even if the new time
+--         equals the end of its group's pause.
+create or replace function _set_run_time(subject job, wanted timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  stamp constant timestamptz := _register_producer(subject.lane_id);
+  due constant timestamptz := greatest(wanted, stamp);
+  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
+  lifetime interval;
+  items loose_end[];
+begin
+  if due = stamp and coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at) <= stamp then
+    return;
+  end if;
+  if subject.expires_at is not null then
+    -- An imported job can have a deadline that neither it nor its queue has a setting for.
+    lifetime := coalesce(
+      subject.expires_in,
+      (select q.expires_in from queue q where q.version = subject.settings),
+      _fixed_interval(greatest(subject.expires_at - old_position, '0')));
+  end if;
+
+  if subject.run_at = 'infinity' and subject.turn is distinct from _turn_parked_group() then
+    subject.resume_at := due;
+  else
+    subject.run_at := due;
+    if subject.group_key is null then
+      subject.resume_at := null;
+    elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
+      subject.resume_at := least(old_position, due);
+    else
+      items := array[
+        _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
+      subject.resume_at := null;
+      subject.turn := _turn_queued();
+      subject.awaited := null;
+    end if;
+  end if;
+  update job j
+  set run_at = subject.run_at,
+    resume_at = subject.resume_at,
+    turn = subject.turn,
+    awaited = subject.awaited,
+    expires_at = due + lifetime
+  where j.id = subject.id;
+
+  if subject.group_key is not null then
+    delete from postponed_job p
+    where p.queue_id = _queue_of(subject.lane_id)
+      and p.group_key = subject.group_key
+      and p.run_at > stamp
+      and p.job_id = subject.id;
+    perform _unpark_group_jobs(items);
+  end if;
+  if subject.run_at < 'infinity' then
+    perform _notify_if_idle(_queue_of(subject.lane_id));
+  end if;
+end
+$$;
+
+comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
 
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
@@ -16408,6 +16535,57 @@ comment on function reprioritize is
   'its new priority. Returns ''reprioritized'', or the job''s state if nothing changed: '
   '''running'', ''ready'', ''scheduled'', ''waiting'', ''suspended'' or ''gone''. A job with an '
   'expired lease counts as running until it is swept. Errors: 22023.';
+
+-- reschedule: changes the run time of a job that is not running.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer); as _set_run_time.
+-- Raises: as _new_run_time; 22023 if job_id is null.
+-- Notes:  The loop retries if a producer replaces the job concurrently.
+create or replace function reschedule(
+  job_id bigint,
+  run_at timestamptz default null,
+  delay interval default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  wanted timestamptz;
+  subject job;
+  state text;
+begin
+  perform _check_caller('reschedule');
+  wanted := _new_run_time(run_at, delay);
+  perform _apply_job_replacement(job_id);
+  loop
+    select j.* into subject
+    from job j where j.id = reschedule.job_id and j.lease_until is null
+    for no key update;
+    if found then
+      perform _set_run_time(subject, wanted);
+      return 'rescheduled';
+    end if;
+    state := _job_state(job_id);
+    exit when state in ('running', 'gone');
+  end loop;
+  return state;
+end
+$$;
+
+comment on function reschedule is
+  'Moves a job that is not running to run_at, or to delay from now. Pass exactly one of them. A '
+  'past time means now, and does not change a job that is already due. The job''s expires_in '
+  'counts from the new time. A job that is suspended or waits for another job stays so. A job that '
+  'holds a slot of its group keeps it; any other joins its group at the new time. Returns '
+  '''rescheduled'', ''running'' or ''gone''. A job with an expired lease counts as running until '
+  'it is swept. Errors: 22023.';
 
 -- restore_job: moves a cancelled job from history back to its queue.
 --
@@ -18843,6 +19021,7 @@ declare
   states constant jsonb := '{
     "cancel": ["ready", "scheduled", "waiting", "suspended", "running"],
     "promote": ["scheduled"],
+    "reschedule": ["ready", "scheduled", "waiting", "suspended"],
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "redrive": ["dead"],
@@ -19018,6 +19197,72 @@ $$;
 
 comment on function _change_live_batch is 'Private: promotes, suspends or resumes those of the given jobs that still match a filter.';
 
+-- _filter_run_time: returns the time that the key new_run_at or new_delay of a filter specifies.
+--
+-- Locks:  none.
+-- Raises: as _new_run_time; 22023 unless there is exactly one such key with a valid value.
+-- Notes:  The released signature of change_jobs has no other place for an action's argument.
+create or replace function _filter_run_time(filter jsonb)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  run_at timestamptz;
+begin
+  if num_nonnulls(filter ->> 'new_run_at', filter ->> 'new_delay') <> 1 then
+    raise exception 'the action "reschedule" requires exactly one of new_run_at and new_delay'
+      using errcode = '22023', hint = 'Add it to the filter, such as "new_delay": "1 hour".';
+  end if;
+  begin
+    run_at := (filter ->> 'new_run_at')::timestamptz;
+  exception when data_exception then
+    raise exception 'new_run_at is not a timestamp'
+      using errcode = '22023', hint = 'Use a string such as "2030-01-31T12:00:00Z".';
+  end;
+  return _new_run_time(run_at, _duration_option(filter, 'new_delay'));
+end
+$$;
+
+comment on function _filter_run_time is 'Private: returns the time that the key new_run_at or new_delay of a filter specifies.';
+
+-- _reschedule_batch: reschedules those of the given jobs that still match a filter.
+--
+-- Locks:  as _lock_jobs and reschedule; none in a dry run.
+-- Raises: nothing.
+create or replace function _reschedule_batch(
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean,
+  run_at timestamptz
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  selected bigint[] := ids;
+begin
+  if not dry_run then
+    selected := _lock_jobs(ids, descendants => false);
+    selected := _still_matching(filter, selected);
+  end if;
+  foreach job_id in array selected loop
+    outcome := case
+      when not dry_run then reschedule(job_id, run_at)
+      -- A job with an expired lease matches as ready.
+      when _job_state(job_id) = 'running' then 'running'
+      else 'rescheduled'
+    end;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function _reschedule_batch is 'Private: reschedules those of the given jobs that still match a filter.';
+
 -- _still_matching: returns those of the given jobs that match a filter, sorted by id.
 --
 -- Locks:  none.
@@ -19038,8 +19283,9 @@ comment on function _still_matching is 'Private: returns those of the given jobs
 
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _cancel_batch, _change_live_batch or _change_dead_batch.
--- Raises: as _action_filter and _change_dead_batch; 22023 for other invalid arguments.
+-- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch or _change_dead_batch.
+-- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
+--         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
 --         batch. The batches therefore end although jobs keep arriving or dying again.
 create or replace function change_jobs(
@@ -19062,10 +19308,15 @@ set jit = off
 as $$
 declare
   selection jsonb;
+  new_run_at timestamptz;
   max_id bigint;
   ids bigint[];
 begin
   perform _check_caller('change_jobs');
+  if action = 'reschedule' then
+    new_run_at := _filter_run_time(filter);
+    filter := filter - '{new_run_at,new_delay}'::text[];
+  end if;
   selection := _action_filter(action, filter);
   if num_nulls(n, dry_run, cascade) > 0 then
     raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
@@ -19095,6 +19346,8 @@ begin
     select * from _change_live_batch(action, selection, ids, dry_run)
     where action in ('promote', 'suspend', 'resume')
     union all
+    select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action in ('redrive', 'discard')
   ) c (id, result) using (id)
@@ -19103,8 +19356,10 @@ end
 $$;
 
 comment on function change_jobs is
-  'Applies an action (cancel, promote, suspend, resume, redrive or discard) to the next n jobs '
-  'that match a filter; see find_jobs. The filter must not be empty. Returns one row per job, in '
+  'Applies an action (cancel, promote, reschedule, suspend, resume, redrive or discard) to the '
+  'next n jobs that match a filter; see find_jobs. The filter must not be empty. For reschedule, '
+  'add the key new_run_at or new_delay to it. '
+  'Returns one row per job, in '
   'id order, including other members of a tree that is cancelled or redriven. The outcome is '
   '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
   'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '

@@ -17,7 +17,7 @@ begin
       using errcode = '22023', hint = 'Add it to the filter, such as "new_delay": "1 hour".';
   end if;
   begin
-    run_at := filter ->> 'new_run_at';
+    run_at := (filter ->> 'new_run_at')::timestamptz;
   exception when data_exception then
     raise exception 'new_run_at is not a timestamp'
       using errcode = '22023', hint = 'Use a string such as "2030-01-31T12:00:00Z".';

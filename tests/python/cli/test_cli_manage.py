@@ -244,8 +244,8 @@ def test_reschedule(database, client):
     for option in (["--delay", "1h"], ["--run-at", "2100-01-31T12:00:00Z"]):
         assert pgq_json(database, "reschedule", "--queue", "mails", *option) == {"rescheduled": 2}
         assert client.count_matching({"state": "scheduled"}) == 2
-    assert "running" in pgq(database, "reschedule", "1", "--delay", "0", fails=True).stdout
-    assert "--run-at or --delay" in pgq(database, "reschedule", "2", fails=True).stderr
+    assert "running" in pgq(database, "reschedule", "1", "--delay", "0", fails=True).out
+    assert "--run-at or --delay" in pgq(database, "reschedule", "2", fails=True).err
 
 
 def test_promote(database, client):

@@ -44,6 +44,7 @@ CHILD = "enqueue('q', parent_id => 1)"
         ([], "count(*) from enqueue_many('q', '{1}')", 1),
         (["subscribe('a', 'q')"], "publish('a')", 1),
         (["enqueue('q', delay => '1 hour')"], "promote(1)", 1),
+        (["enqueue('q', delay => '1 hour')"], "reschedule(1, '2001-01-01Z')", 1),
         ([ENQUEUE, "suspend(1)"], "resume(1)", 1),
         ([ENQUEUE], "reprioritize(1, 5)", 1),
         ([ENQUEUE, CLAIM], "retry(1, 1)", 1),

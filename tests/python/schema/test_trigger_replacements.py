@@ -68,6 +68,7 @@ def test_statement_after_a_deferred_call(admin, statement, jobs):
     ("call", "state", "priority"),
     [
         ("promote(1)", "ready", 0),
+        ("reschedule(1, '2001-01-01Z')", "ready", 0),
         ("reprioritize(1, 5)", "scheduled", 5),
         ("suspend(1)", "suspended", 0),
     ],

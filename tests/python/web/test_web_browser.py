@@ -56,6 +56,16 @@ def test_find_a_failed_job_redrive_it_and_see_it_finish(page, url, client):
     assert messages == []
 
 
+def test_reschedule_a_job(page, url, client):
+    client.enqueue("q")
+    page.goto(f"{url}/jobs/1")
+    page.click("text=Reschedule…")
+    page.get_by_label("Time (UTC)").fill("2100-01-31T12:00")
+    page.click("button:text('Reschedule 1 job')")
+    expect(page.get_by_role("status")).to_have_text("1 job rescheduled.")
+    assert client.get_job(1).run_at.timestamp() == 4105080000
+
+
 def test_markup_stays_text_and_numbers_stay_exact_at_phone_width(page, url, client, conn):
     value = {MARKUP: MARKUP}
     client.alter_queue("q", keep_done=timedelta(days=1))
