@@ -20,6 +20,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _group_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -56,7 +57,8 @@ $$;
 
 comment on function doctor is
   'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks what holds back vacuum, backlogs, blocked groups, failing outboxes, unknown '
-  'tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the '
-  'installation. Also reports transactions that the owner of the schema cannot see. '
+  'remedy. Checks what holds back vacuum, backlogs, blocked and paused groups, failing '
+  'outboxes, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and '
+  'privileges of the installation. '
+  'Also reports transactions that the owner of the schema cannot see. '
   'Later versions may add findings.';

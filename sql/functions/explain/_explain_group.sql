@@ -1,9 +1,11 @@
--- _explain_group: returns the dead job and the live job that keep a job from a slot of its group.
+-- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
+-- or rate, and a live job.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Follows the order of _next_in_groups. Jobs with unmet prerequisites do not count, because
 --         a claim parks them first. Up to 1,000 such or suspended jobs are skipped in each state.
+--         An exhausted rate is no reason if the group's pause outlasts it.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -16,6 +18,7 @@ set jit = off
 as $$
 declare
   tail constant timestamptz := _queue_tail(target.id, clock);
+  limits record;
   ahead bigint[];
 begin
   return query
@@ -25,6 +28,23 @@ begin
   from dead_job d
   where d.queue_id = target.id and d.group_key = subject.group_key and d.blocks
   limit 1;
+
+  select * into limits from _group_limits(target, subject.group_key, clock);
+  if limits.paused_until is not null then
+    return query select 'group paused',
+      case limits.paused_until when 'infinity' then 'the group is paused until it is resumed'
+        else 'the group is paused' end,
+      null::bigint, nullif(limits.paused_until, 'infinity');
+  end if;
+  if limits.held_until is distinct from limits.paused_until then
+    return query select 'group rate limit',
+      format('the group has reached its rate limit of %s per %s',
+        limits.rate_limit, limits.rate_interval),
+      null::bigint, limits.held_until;
+  end if;
+  if limits.slots = unlimited() then
+    return;
+  end if;
 
   ahead := array(
     select m.id
@@ -57,20 +77,20 @@ begin
             and j.turn <> _turn_holds_slot()
             and coalesce(j.resume_at, j.run_at) between state.since and clock
           order by due, j.id
-          limit target.group_limit + 1000
+          limit limits.slots + 1000
         ) x
         where (x.turn <> _turn_queued() or x.run_at <= clock)
           and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
           and (not _needs_evaluation(x.linked, x.children)
             or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
-        limit target.group_limit
+        limit limits.slots
       ) first
     ) m
     order by m.leased desc, m.begun desc, m.due, m.id
-    limit target.group_limit);
-  if cardinality(ahead) = target.group_limit and subject.id <> all (ahead) then
+    limit limits.slots);
+  if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s', ahead[1], target.group_limit),
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
       ahead[1], null::timestamptz;
   end if;
 end

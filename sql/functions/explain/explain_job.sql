@@ -20,7 +20,7 @@ declare
   subject job;
   target queue;
   due timestamptz;
-  postponed boolean;
+  suspected boolean;
   blocked boolean;
 begin
   if job_id is null then
@@ -32,7 +32,11 @@ begin
   end if;
   select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
   due := coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at);
-  postponed := exists (
+  if (select * from _is_postponed(target.id, subject.group_key, subject.run_at, subject.id)) then
+    -- Nobody chose this delay. _explain_group reports its cause.
+    due := null;
+  end if;
+  suspected := exists (
     select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
 
   return query
@@ -55,9 +59,9 @@ begin
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
   union all
   select
-    case when postponed then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
+    case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
     case
-      when postponed then 'the job is postponed to keep it apart from others whose leases expired'
+      when suspected then 'the job is postponed to keep it apart from others whose leases expired'
       when subject.attempt > 0 then format('the retry of attempt %s is not due', subject.attempt)
       else 'the job is not due'
     end,
@@ -91,6 +95,7 @@ comment on function explain_job is
   'Returns the reasons why a job is not running, most important first, or no rows if it is '
   'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
   'lease expired, children, dependency, failed dependency, unchecked, scheduled, backoff, suspect, '
-  'blocked group, group, max running, rate limit or no live worker. If a claim could take the job, '
-  'the last reason is backlog or ready. detail is for display. blocking_job_id is a job that it '
-  'waits for, and until is when the reason ends; either can be null. Errors: 22023.';
+  'blocked group, group paused, group rate limit, group, max running, rate limit or no live '
+  'worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
+  'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
+  'can be null. Errors: 22023.';

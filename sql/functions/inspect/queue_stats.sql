@@ -6,6 +6,8 @@
 --         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
 --         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
 --         dropped queues that had the same name.
+--         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
+--         group limits pays for finding them.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -20,9 +22,12 @@ as $$
 declare
   target constant queue := _find_queue(queue_stats.queue);
   clock constant timestamptz := _now();
+  limited constant boolean := (select * from _has_group_limits(target.id));
   lane bigint;
   tail timestamptz;
   counts record;
+  due record;
+  postponed bigint := 0;
   oldest timestamptz;
   stats queue_state;
 begin
@@ -56,9 +61,16 @@ begin
       order by j.run_at, j.id
       limit bound
     ) x;
-    stats.ready := stats.ready + counts.ready;
     stats.running := stats.running + counts.total - counts.ready;
-    oldest := least(oldest, counts.oldest);
+    if limited then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total into counts
@@ -67,7 +79,19 @@ begin
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    stats.scheduled := stats.scheduled + counts.total;
+    if limited then
+      select count(*) into postponed
+      from (
+        select j.id, j.group_key, j.run_at from job j
+        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+        order by j.run_at, j.id
+        limit bound
+      ) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
@@ -108,4 +132,5 @@ $$;
 comment on function queue_stats is
   'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
   'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
+  'Jobs that wait for the end of a group''s pause or for its rate count as waiting. '
   'count_dead_letters counts the jobs that went to a dead-letter queue. Errors: JQ001, 22023.';

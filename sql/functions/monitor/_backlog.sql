@@ -2,7 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The figures are those of queue_stats, without the cost of its other counts.
+-- Notes:  The figures are those of queue_stats, without the cost of its other counts. It skips at
+--         most 1,000 jobs of paused or exhausted groups in each lane.
 create or replace function _backlog(
   queue_id bigint,
   bound integer,
@@ -19,6 +20,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  if (select * from _has_group_limits(queue_id)) then
+    select coalesce(sum(least(r.ready, bound)), 0), clock - min(r.oldest) into backlog, oldest_ready
+    from queue q
+    cross join (
+      select distinct i.id from lane i
+      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+    ) l
+    cross join lateral _ready_in_lane(q, l.id, bound + 1000::bigint, clock) r
+    where q.id = queue_id and q.current;
+    return;
+  end if;
   select count(*), clock - min(ready.since) into backlog, oldest_ready
   from (
     select distinct i.id from lane i

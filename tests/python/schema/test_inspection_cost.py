@@ -158,3 +158,25 @@ def test_cost_of_explaining_a_job_is_bounded(conn):
             calls += [f"explain_job({last})", f"job_links({last}, 20)"]
         costs.append([pages(conn, call) for call in calls])
     assert all(large <= small + 20 < 200 for small, large in zip(*costs, strict=True)), costs
+
+
+def test_cost_does_not_grow_with_paused_groups(conn):
+    def pause(first, last):
+        conn.execute(
+            """select count(*)
+            from enqueue_many('a', array_fill(jsonb '1', array[cardinality(%(keys)s::text[])]),
+                group_keys => %(keys)s::text[])""",
+            {"keys": [f"g{i}" for i in range(first, last)]},
+        )
+        conn.execute(
+            "select count(pause_group('a', 'g' || i)) from generate_series(%s::int, %s - 1) i",
+            [first, last],
+        )
+
+    calls = ["queue_stats('a', 1000)", "doctor()", "explain_job(1)"]
+    pause(0, 1100)
+    before = {call: pages(conn, call) for call in calls}
+    pause(1100, 10_000)
+    for call in calls:
+        # An index can gain a level.
+        assert pages(conn, call) <= 1.5 * before[call] + 20, call

@@ -9,6 +9,7 @@ PROVOKED_BY = {
         *("backlog", "paused with jobs waiting", "nobody sweeps", "open producer"),
         "autovacuum is off",
     ),
+    "sql/held_groups.sql": ("paused group", "group backlog"),
     "sql/monitor.sql": ("no live worker", "stalled worker", "backlog above threshold"),
     "sql/schedule.sql": ("schedule fails", "nobody makes the jobs of schedules"),
     "sql/storage.sql": ("mixed storage", "few job ids left"),
