@@ -9272,6 +9272,25 @@ $$;
 
 comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+-- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
+-- a rate or a group_limit of its own.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _has_group_limits(queue_id bigint)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+      select from queue_option o
+      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit')
+    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id)
+$$;
+
+comment on function _has_group_limits is 'Private: returns one row, which is true if a group of the queue may be paused, or have a rate or a group_limit of its own.';
+
 -- _has_queued_jobs: returns whether a group has a due job that is neither parked nor a holder.
 --
 -- Locks:  none.
@@ -9301,6 +9320,82 @@ end
 $$;
 
 comment on function _has_queued_jobs is 'Private: returns whether a group has a due job that is neither parked nor a holder.';
+
+-- _is_postponed: returns one row, which is true if _hold_group set the job's run_at.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _is_postponed(
+  queue_id bigint,
+  key text,
+  run_at timestamptz,
+  job_id bigint
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from postponed_job p
+    where p.queue_id = _is_postponed.queue_id
+      and p.group_key = key
+      and p.run_at = _is_postponed.run_at
+      and p.job_id = _is_postponed.job_id
+    offset 0)
+$$;
+
+comment on function _is_postponed is 'Private: returns one row, which is true if _hold_group set the job''s run_at.';
+
+-- _ready_in_lane: examines the first n due jobs of a lane that have no valid lease. It returns how
+-- many are ready and since when, and how many belong to a paused or exhausted group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The limits of each group are read once.
+create or replace function _ready_in_lane(
+  target queue,
+  lane bigint,
+  n bigint,
+  clock timestamptz,
+  out ready bigint,
+  out oldest timestamptz,
+  out held bigint
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := (select m.tail from _watermark(lane) m where m.tail <= clock);
+begin
+  select coalesce(sum(g.jobs) filter (where l.held_until is null), 0),
+    min(g.since) filter (where l.held_until is null),
+    coalesce(sum(g.jobs) filter (where l.held_until is not null), 0)
+  into ready, oldest, held
+  from (
+    select x.group_key, count(*) as jobs, min(x.since) as since
+    from (
+      select j.group_key, coalesce(j.lease_until, j.run_at) as since
+      from job j
+      where j.lane_id = lane
+        and j.lane_id > 0
+        and j.run_at between coalesce(tail, '-infinity') and clock
+        and (j.lease_until is null or j.lease_until <= clock)
+      order by j.run_at, j.id
+      limit n
+    ) x
+    group by x.group_key
+  ) g
+  cross join lateral _group_limits(target, g.group_key, clock) l;
+end
+$$;
+
+comment on function _ready_in_lane is 'Private: examines the first n due jobs of a lane that have no valid lease. It returns how many are ready and since when, and how many belong to a paused or exhausted group.';
 
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
@@ -18007,6 +18102,8 @@ comment on function min_client_version is
 --         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
 --         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
 --         dropped queues that had the same name.
+--         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
+--         group limits pays for finding them.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -18021,9 +18118,12 @@ as $$
 declare
   target constant queue := _find_queue(queue_stats.queue);
   clock constant timestamptz := _now();
+  limited constant boolean := (select * from _has_group_limits(target.id));
   lane bigint;
   tail timestamptz;
   counts record;
+  due record;
+  postponed bigint := 0;
   oldest timestamptz;
   stats queue_state;
 begin
@@ -18057,9 +18157,16 @@ begin
       order by j.run_at, j.id
       limit bound
     ) x;
-    stats.ready := stats.ready + counts.ready;
     stats.running := stats.running + counts.total - counts.ready;
-    oldest := least(oldest, counts.oldest);
+    if limited then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total into counts
@@ -18068,7 +18175,19 @@ begin
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    stats.scheduled := stats.scheduled + counts.total;
+    if limited then
+      select count(*) into postponed
+      from (
+        select j.id, j.group_key, j.run_at from job j
+        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+        order by j.run_at, j.id
+        limit bound
+      ) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
@@ -18109,6 +18228,7 @@ $$;
 comment on function queue_stats is
   'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
   'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
+  'Jobs that wait for the end of a group''s pause or for its rate count as waiting. '
   'count_dead_letters counts the jobs that went to a dead-letter queue. Errors: JQ001, 22023.';
 
 -- retry_window: returns how long a queue keeps retrying a job that always fails.
@@ -18265,7 +18385,8 @@ comment on function _add_to_series is 'Private: adds figures to a queue''s time 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The figures are those of queue_stats, without the cost of its other counts.
+-- Notes:  The figures are those of queue_stats, without the cost of its other counts. It skips at
+--         most 1,000 jobs of paused or exhausted groups in each lane.
 create or replace function _backlog(
   queue_id bigint,
   bound integer,
@@ -18282,6 +18403,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  if (select * from _has_group_limits(queue_id)) then
+    select coalesce(sum(least(r.ready, bound)), 0), clock - min(r.oldest) into backlog, oldest_ready
+    from queue q
+    cross join (
+      select distinct i.id from lane i
+      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+    ) l
+    cross join lateral _ready_in_lane(q, l.id, bound + 1000::bigint, clock) r
+    where q.id = queue_id and q.current;
+    return;
+  end if;
   select count(*), clock - min(ready.since) into backlog, oldest_ready
   from (
     select distinct i.id from lane i
@@ -19427,12 +19559,14 @@ $$;
 
 comment on function _explain_backlog is 'Private: returns how many due jobs precede a job in claim order, and the first.';
 
--- _explain_group: returns the dead job and the live job that keep a job from a slot of its group.
+-- _explain_group: returns what keeps a job from a slot of its group: a dead job, the group's pause
+-- or rate, and a live job.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Follows the order of _next_in_groups. Jobs with unmet prerequisites do not count, because
 --         a claim parks them first. Up to 1,000 such or suspended jobs are skipped in each state.
+--         An exhausted rate is no reason if the group's pause outlasts it.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -19445,6 +19579,7 @@ set jit = off
 as $$
 declare
   tail constant timestamptz := _queue_tail(target.id, clock);
+  limits record;
   ahead bigint[];
 begin
   return query
@@ -19454,6 +19589,23 @@ begin
   from dead_job d
   where d.queue_id = target.id and d.group_key = subject.group_key and d.blocks
   limit 1;
+
+  select * into limits from _group_limits(target, subject.group_key, clock);
+  if limits.paused_until is not null then
+    return query select 'group paused',
+      case limits.paused_until when 'infinity' then 'the group is paused until it is resumed'
+        else 'the group is paused' end,
+      null::bigint, nullif(limits.paused_until, 'infinity');
+  end if;
+  if limits.held_until is distinct from limits.paused_until then
+    return query select 'group rate limit',
+      format('the group has reached its rate limit of %s per %s',
+        limits.rate_limit, limits.rate_interval),
+      null::bigint, limits.held_until;
+  end if;
+  if limits.slots = unlimited() then
+    return;
+  end if;
 
   ahead := array(
     select m.id
@@ -19486,26 +19638,26 @@ begin
             and j.turn <> _turn_holds_slot()
             and coalesce(j.resume_at, j.run_at) between state.since and clock
           order by due, j.id
-          limit target.group_limit + 1000
+          limit limits.slots + 1000
         ) x
         where (x.turn <> _turn_queued() or x.run_at <= clock)
           and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
           and (not _needs_evaluation(x.linked, x.children)
             or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
-        limit target.group_limit
+        limit limits.slots
       ) first
     ) m
     order by m.leased desc, m.begun desc, m.due, m.id
-    limit target.group_limit);
-  if cardinality(ahead) = target.group_limit and subject.id <> all (ahead) then
+    limit limits.slots);
+  if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s', ahead[1], target.group_limit),
+      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
       ahead[1], null::timestamptz;
   end if;
 end
 $$;
 
-comment on function _explain_group is 'Private: returns the dead job and the live job that keep a job from a slot of its group.';
+comment on function _explain_group is 'Private: returns what keeps a job from a slot of its group: a dead job, the group''s pause or rate, and a live job.';
 
 -- _explain_limits: returns the limits that a queue has reached.
 --
@@ -19647,7 +19799,7 @@ declare
   subject job;
   target queue;
   due timestamptz;
-  postponed boolean;
+  suspected boolean;
   blocked boolean;
 begin
   if job_id is null then
@@ -19659,7 +19811,11 @@ begin
   end if;
   select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
   due := coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at);
-  postponed := exists (
+  if (select * from _is_postponed(target.id, subject.group_key, subject.run_at, subject.id)) then
+    -- Nobody chose this delay. _explain_group reports its cause.
+    due := null;
+  end if;
+  suspected := exists (
     select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
 
   return query
@@ -19682,9 +19838,9 @@ begin
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
   union all
   select
-    case when postponed then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
+    case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
     case
-      when postponed then 'the job is postponed to keep it apart from others whose leases expired'
+      when suspected then 'the job is postponed to keep it apart from others whose leases expired'
       when subject.attempt > 0 then format('the retry of attempt %s is not due', subject.attempt)
       else 'the job is not due'
     end,
@@ -19718,9 +19874,10 @@ comment on function explain_job is
   'Returns the reasons why a job is not running, most important first, or no rows if it is '
   'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
   'lease expired, children, dependency, failed dependency, unchecked, scheduled, backoff, suspect, '
-  'blocked group, group, max running, rate limit or no live worker. If a claim could take the job, '
-  'the last reason is backlog or ready. detail is for display. blocking_job_id is a job that it '
-  'waits for, and until is when the reason ends; either can be null. Errors: 22023.';
+  'blocked group, group paused, group rate limit, group, max running, rate limit or no live '
+  'worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
+  'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
+  'can be null. Errors: 22023.';
 
 -- job_links: returns the links around a job, breadth first.
 --
@@ -23678,6 +23835,139 @@ $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
 
+-- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
+-- state. Running, scheduled and suspended jobs do not count.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It skips at most 100 jobs that do not count in each state.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _group_backlog(
+  queue_id bigint,
+  key text,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (since timestamptz)
+language sql
+stable
+as $$
+  select w.since
+  from (
+    values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+      (_turn_parked_group(), '-infinity')
+  ) state (turn, since)
+  cross join lateral (
+    select x.since
+    from (
+      select j.id, j.run_at, coalesce(j.resume_at, j.run_at) as since
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+        and coalesce(j.resume_at, j.run_at) between state.since and clock
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit n + 100
+    ) x
+    where state.turn = _turn_parked_group() or x.run_at <= clock
+      or (select * from _is_postponed(queue_id, key, x.run_at, x.id))
+    limit n
+  ) w
+  union all (
+    select x.since
+    from (
+      select j.id, j.run_at, j.lease_until, coalesce(j.resume_at, j.run_at) as since
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+      limit n + 100
+    ) x
+    where x.lease_until is null
+      and (x.run_at <= clock or (select * from _is_postponed(queue_id, key, x.run_at, x.id)))
+    limit n)
+$$;
+
+comment on function _group_backlog is 'Private: returns when the waiting jobs of a group became due, for its first n jobs in each state. Running, scheduled and suspended jobs do not count.';
+
+-- _group_findings: returns doctor's findings about groups that are paused without end, or have more
+-- jobs than their rate allows in an hour.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It counts up to 10,000 jobs in each of the 10 groups of a queue that have a rate and have
+--         waited longest. At a high rate that count proves nothing, so the age of the first job
+--         decides. A rate_interval above an hour takes the place of the hour.
+create or replace function _group_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  most constant integer := 10000;
+  target queue;
+  tail timestamptz;
+begin
+  for target in select * from queue q where q.current order by q.name loop
+    continue when not (select * from _has_group_limits(target.id));
+    tail := _queue_tail(target.id, clock);
+    return query
+    with waiting as materialized (
+      select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
+      from _waiting_groups(target.id, clock) g (key)
+      cross join lateral _group_limits(target, g.key, clock) l
+      cross join lateral (
+        select min(j.since) as since
+        from _group_backlog(target.id, g.key, 1, tail, clock) j
+        where l.paused_until = 'infinity' or l.paused_until is null and l.rate_limit is not null
+      ) b
+      where b.since is not null
+    )
+    (select 'info', 'paused group', format('queue "%s"', target.name),
+      format('group "%s" is paused without end, and a job has waited for %s%s',
+        left(w.key, 200), date_trunc('second', w.waited),
+        case when count(*) over () > 1
+          then format('; jobs wait in %s or more such groups', count(*) over ()) end),
+      'List the paused groups in the view group_settings. Call resume_group, or cancel the jobs.'
+    from waiting w
+    where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
+    order by w.waited desc, w.key
+    limit 1)
+    union all
+    (select 'warning', 'group backlog', format('queue "%s"', target.name),
+      format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
+        left(w.key, 200), b.jobs, case when b.jobs = most then ' or more' end, w.rate_limit,
+        w.rate_interval, date_trunc('second', w.waited)),
+      'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
+    from (
+      select x.*, greatest(x.rate_interval, interval '1 hour') as period
+      from waiting x
+      where x.paused_until is null
+      order by x.waited desc, x.key
+      limit 10
+    ) w
+    cross join lateral (
+      select count(*) as jobs
+      from (select from _group_backlog(target.id, w.key, most, tail, clock) limit most) j
+    ) b
+    where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
+      or b.jobs = most and w.waited > w.period
+    order by w.waited desc, w.key);
+  end loop;
+end
+$$;
+
+comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
+
 -- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
 --
 -- Locks:  none.
@@ -24045,6 +24335,60 @@ $$;
 
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
 
+-- _waiting_groups: returns the keys of the groups whose jobs may be waiting for a pause or a rate.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A group that a claim has held has a postponed job, and the jobs of the others are still
+--         due in their lanes. It reads 10,000 groups of the first kind, and 1,000 jobs of each
+--         lane. A paused group without jobs costs nothing.
+create or replace function _waiting_groups(queue_id bigint, clock timestamptz)
+returns setof text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  with recursive held (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from held h
+    cross join lateral (
+      select p.group_key from postponed_job p
+      where p.queue_id = _waiting_groups.queue_id and p.group_key > h.key
+      order by p.group_key
+      limit 1
+    ) x
+    where h.idx < 10000
+  )
+  select h.key from held h where h.idx > 0
+  union
+  select due.group_key
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.group_key from job j
+    where j.lane_id = l.id
+      and j.lane_id > 0
+      and j.run_at between coalesce(m.tail, '-infinity') and clock
+    order by j.run_at, j.id
+    limit 1000
+  ) due
+  where due.group_key is not null;
+end
+$$;
+
+comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
+
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _was_claimed_since.
@@ -24145,6 +24489,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _group_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -24181,9 +24526,10 @@ $$;
 
 comment on function doctor is
   'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks what holds back vacuum, backlogs, blocked groups, failing outboxes, unknown '
-  'tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the '
-  'installation. Also reports transactions that the owner of the schema cannot see. '
+  'remedy. Checks what holds back vacuum, backlogs, blocked and paused groups, failing '
+  'outboxes, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and '
+  'privileges of the installation. '
+  'Also reports transactions that the owner of the schema cannot see. '
   'Later versions may add findings.';
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.

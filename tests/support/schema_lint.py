@@ -44,6 +44,8 @@ INLINED = [
     "_group_limits",
     "_has_group_limits",
     "_has_parked_jobs",
+    "_group_backlog",
+    "_is_postponed",
     "_groups_below",
     "_key_row",
     "_kept_lane",
