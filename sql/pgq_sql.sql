@@ -913,7 +913,7 @@ comment on table remote_subscription is
 comment on column remote_subscription.shard is 'Number of the shard that has the subscriber.';
 comment on column remote_subscription.pattern is 'As subscription.pattern.';
 
--- dead_job: complete copies of jobs that failed permanently, kept for the queue's keep_dead.
+-- dead_job: complete copies of jobs that failed permanently, kept for their keep_dead.
 create table dead_job (
   id bigint primary key,
   queue_id bigint not null,
@@ -1002,6 +1002,68 @@ comment on column dead_job.error is 'Error of the last attempt, at most 8192 cha
 comment on column dead_job.dead_at is 'Database time when the job died.';
 comment on column dead_job.blocks is
   'Whether the job blocks its group until it is redriven, discarded or unblocked.';
+
+-- job_retention: the keep_dead of jobs that have their own.
+--
+-- Ending a job does not touch its row, so that acks do no extra work: _sweep_job_retentions deletes
+-- it later. The job has the flag of _has_side_rows.
+create table job_retention (
+  job_id bigint primary key,
+  keep_dead interval not null,
+  sweep_at timestamptz not null
+);
+
+create index job_retention_sweep on job_retention (sweep_at);
+
+comment on table job_retention is 'The option keep_dead, also of jobs that have just ended.';
+comment on column job_retention.job_id is 'Id of the job.';
+comment on column job_retention.keep_dead is
+  'How long the job is kept once it is dead. The longest duration means forever.';
+comment on column job_retention.sweep_at is 'When _sweep_job_retentions next checks the row.';
+
+-- dead_purge: when dead jobs with their own keep_dead are deleted.
+--
+-- A job that blocks its group or is kept forever has no row. The time is not a column of
+-- job_retention, because an update at the job's death could wait for a sweep. It is not exported.
+create table dead_purge (
+  job_id bigint not null,
+  redrives integer not null,
+  queue_id bigint not null,
+  purge_at timestamptz not null,
+  primary key (job_id, redrives)
+);
+
+create index dead_purge_due on dead_purge (queue_id, purge_at);
+
+comment on table dead_purge is 'Ends of the retention of dead jobs with their own keep_dead.';
+comment on column dead_purge.job_id is 'Id of the job.';
+comment on column dead_purge.redrives is 'The row applies while the dead job has this count.';
+comment on column dead_purge.queue_id is 'Id of the queue.';
+comment on column dead_purge.purge_at is 'The job''s dead_at plus its keep_dead.';
+
+-- dead_scan: the ranges of dead_at in which sweeps apply a queue's keep_dead.
+--
+-- Jobs with their own keep_dead stay in the index of dead jobs, and sweeps must not read them again
+-- and again. The range that ends at infinity starts after the last one that a sweep has passed; a
+-- queue without that row is read from its start. Concurrent sweeps can leave several such rows, of
+-- which the highest applies. Any other range is read once, for jobs that appeared behind that
+-- position. The table is not exported.
+create table dead_scan (
+  queue_id bigint not null,
+  dead_after timestamptz not null,
+  dead_until timestamptz not null,
+  writer bigint not null,
+  waits boolean not null,
+  primary key (queue_id, dead_until, writer)
+);
+
+comment on table dead_scan is 'Ranges of dead jobs that sweeps have yet to examine.';
+comment on column dead_scan.queue_id is 'Id of the queue.';
+comment on column dead_scan.dead_after is 'Start of the range, exclusive.';
+comment on column dead_scan.dead_until is 'End of the range, inclusive.';
+comment on column dead_scan.writer is 'Transaction id, which distinguishes concurrent writers.';
+comment on column dead_scan.waits is
+  'Whether the transactions that were open when the row was written must end first.';
 
 -- done_job: finished and cancelled jobs that had keep_done. Rows are never updated.
 --
@@ -1885,6 +1947,19 @@ immutable
 return translate(replace(translate(pattern, '%!', '~~'), '_', '!_'), '*', '%');
 
 comment on function _like_pattern is 'Private: converts a queue name or pattern to a LIKE pattern with the escape character !.';
+
+-- _longest_duration: returns the longest valid duration. As keep_dead it means forever, because
+-- intervals are finite before PostgreSQL 17.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _longest_duration()
+returns interval
+language sql
+immutable
+return interval '9007199254740 ms';
+
+comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
 
 -- unlimited: returns the value that stands for no limit on a group.
 --
@@ -2932,6 +3007,7 @@ as $$
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
       ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
@@ -3317,6 +3393,9 @@ begin
   if options ? 'keep_done' then
     target.keep_done := nullif(
       coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
+  end if;
+  if options ? 'keep_dead' then
+    perform _duration_option(options, 'keep_dead', forever => true);
   end if;
   if options ? 'max_run_time' then
     perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
@@ -3923,8 +4002,8 @@ create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_done, last_error,
-  max_run_time, suspended}'::text[];
+return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
+  last_error, max_run_time, suspended}'::text[];
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
@@ -6063,7 +6142,7 @@ comment on function _reenter_job is 'Private: returns a stored job in the state 
 -- _reset_side_rows: deletes the side rows that describe the earlier attempts of jobs. With
 -- `options`, it also deletes those that hold their options.
 --
--- Locks:  those rows. A locked row of suspect is skipped, because its holder is deleting it.
+-- Locks:  those rows. A locked row of suspect or dead_purge is skipped, because a sweep deletes it.
 -- Raises: nothing.
 -- Notes:  The error history and the external ids are kept.
 create or replace function _reset_side_rows(ids bigint[], options boolean)
@@ -6080,7 +6159,11 @@ begin
   delete from suspect s
   where s.job_id = any (array(
     select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
+  delete from dead_purge p
+  where p.ctid = any (array(
+    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   if options then
+    delete from job_retention r where r.job_id = any (ids);
     delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end
@@ -6268,6 +6351,224 @@ end
 $$;
 
 comment on function _sweep_run_limits is 'Private: checks up to n rows of run_limit, deletes those whose attempt has ended or whose job is no longer stored, and returns whether more may be due.';
+
+-- _add_dead_scan: adds a range to dead_scan.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The exception block gives the row a new transaction id as its xmin, which is higher than
+--         that of every open transaction. _recheck_dead_jobs relies on this.
+create or replace function _add_dead_scan(
+  queue_id bigint,
+  dead_after timestamptz,
+  dead_until timestamptz,
+  waits boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  writer constant bigint := pg_current_xact_id()::text::bigint;
+begin
+  with merged as (
+    delete from dead_scan s
+    where s.queue_id = queue_id and s.dead_until = dead_until and s.writer = writer
+    returning s.dead_after, s.waits
+  )
+  select least(dead_after, min(m.dead_after)), waits or bool_or(m.waits) is true
+  into dead_after, waits
+  from merged m;
+  insert into dead_scan values (queue_id, dead_after, dead_until, writer, waits);
+exception when unique_violation then
+  raise;
+end
+$$;
+
+comment on function _add_dead_scan is 'Private: adds a range to dead_scan.';
+
+-- _dead_scan_start: returns the dead_at after which sweeps look for jobs past the queue's
+-- keep_dead.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A position in the future is ignored, because the clock was set back.
+--         Call it in FROM, where the planner inlines it, as _watermark.
+create or replace function _dead_scan_start(queue_id bigint, clock timestamptz)
+returns table (dead_after timestamptz)
+language sql
+stable
+as $$
+  select coalesce(max(s.dead_after) filter (where s.dead_after < clock), '-infinity')
+  from dead_scan s
+  where s.queue_id = _dead_scan_start.queue_id and s.dead_until = 'infinity'
+$$;
+
+comment on function _dead_scan_start is 'Private: returns the dead_at after which sweeps look for jobs past the queue''s keep_dead.';
+
+-- _own_keep_dead: returns the keep_dead of a job, or null if that of its queue applies. `redrives`
+-- is the job's column.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
+create or replace function _own_keep_dead(job_id bigint, redrives integer)
+returns interval
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select r.keep_dead from job_retention r
+    where r.job_id = _own_keep_dead.job_id and redrives is not null);
+end
+$$;
+
+comment on function _own_keep_dead is 'Private: returns the keep_dead of a job, or null if that of its queue applies. `redrives` is the job''s column.';
+
+-- _schedule_dead_purges: records when those of the given dead jobs that have their own keep_dead
+-- are deleted.
+--
+-- Locks:  none. The caller has inserted or locked the dead jobs.
+-- Raises: nothing.
+create or replace function _schedule_dead_purges(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into dead_purge (job_id, redrives, queue_id, purge_at)
+  select d.id, d.redrives, d.queue_id, d.dead_at + d.keep_dead
+  from (
+    select x.id, x.redrives, x.queue_id, x.dead_at, x.blocks,
+      _own_keep_dead(x.id, x.redrives) as keep_dead
+    from dead_job x
+    where x.id = any (ids)
+    offset 0
+  ) d
+  where d.keep_dead < _longest_duration()
+    and not d.blocks
+    and not exists (
+      select from dead_purge p where (p.job_id, p.redrives) = (d.id, d.redrives) offset 0);
+end
+$$;
+
+comment on function _schedule_dead_purges is 'Private: records when those of the given dead jobs that have their own keep_dead are deleted.';
+
+-- _start_dead_retention: makes sweeps apply keep_dead to jobs that died earlier and have just been
+-- imported or unblocked.
+--
+-- Locks:  none. The caller has inserted or locked the dead jobs.
+-- Raises: nothing.
+-- Notes:  The range is added even if no sweep has passed it, because one may be doing so.
+create or replace function _start_dead_retention(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _schedule_dead_purges(ids);
+  perform _add_dead_scan(
+    d.queue_id, min(d.dead_at) - interval '1 microsecond', max(d.dead_at), waits => false)
+  from (select x.queue_id, x.dead_at from dead_job x where x.id = any (ids) offset 0) d
+  where isfinite(d.dead_at)
+  group by d.queue_id;
+end
+$$;
+
+comment on function _start_dead_retention is 'Private: makes sweeps apply keep_dead to jobs that died earlier and have just been imported or unblocked.';
+
+-- _store_keep_dead: gives jobs their own keep_dead.
+--
+-- Locks:  the jobs' rows, which the caller has just inserted, and their rows of job_retention.
+-- Raises: nothing.
+-- Notes:  Infinity is stored as the longest duration, which every PostgreSQL version can import.
+create or replace function _store_keep_dead(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into job_retention (job_id, keep_dead, sweep_at)
+  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
+end
+$$;
+
+comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+
+-- _sweep_job_retentions: checks up to n rows of job_retention, deletes those whose job can no
+-- longer be or become dead, and returns whether more may be due.
+--
+-- Locks:  the rows of job_retention (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
+create or replace function _sweep_job_retentions(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from job_retention r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from job_retention r
+  where r.ctid = any (due)
+    and not exists (select from job j where j.id = r.job_id offset 0)
+    and not exists (select from dead_job d where d.id = r.job_id offset 0)
+    and not exists (
+      select from done_job d
+      where d.id = r.job_id and d.outcome = 'cancelled' and d.keep_until > clock
+      offset 0);
+  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
 
 -- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
 --
@@ -9959,6 +10260,12 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from dead_purge p
+  where p.ctid = any (array(
+    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
+  delete from job_retention r
+  where r.ctid = any (array(
+    select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
@@ -10095,6 +10402,7 @@ declare
   last_errors text[];
   sought boolean[];
   forwarded bigint[];
+  flagged bigint[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
@@ -10137,6 +10445,7 @@ begin
           'keep_done', (
             select coalesce(r.keep_done, '0') from queue o
             where o.version = r.settings and o.keep_done is distinct from r.keep_done),
+          'keep_dead', _own_keep_dead(r.id, r.redrives),
           'max_run_time', (
             select l.max_run_time from run_limit l where l.job_id = r.id and l.token = 0))), '{}')))
     from removed r
@@ -10168,14 +10477,18 @@ begin
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
+    array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, forwarded, items, letter_ids, old_ids
+  into gone, last_errors, sought, forwarded, flagged, items, letter_ids, old_ids
   from removed r;
+  if flagged is not null then
+    perform _schedule_dead_purges(flagged);
+  end if;
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i]);
     -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
@@ -11059,6 +11372,10 @@ begin
       last_error = left(options ->> 'last_error', 8192)
     where j.id = any (job_ids);
   end if;
+  if options ->> 'keep_dead' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
+  end if;
   if options ->> 'max_run_time' is not null then
     perform _apply_job_replacement(id) from unnest(job_ids) id;
     perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
@@ -11340,7 +11657,8 @@ comment on function enqueue is
   'initial state. With the option dedup_aligned, the key is held until the next multiple of '
   'dedup_for, counted from the Unix epoch plus dedup_offset. options may also have '
   'keep_done, as in {"keep_done": "1 hour"}, which overrides the queue''s retention; a '
-  'replacement does not shorten it. Errors: JQ001, JQ003 '
+  'replacement does not shorten it. The option keep_dead replaces the queue''s keep_dead for this '
+  'job. Errors: JQ001, JQ003 '
   '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
   'if a concurrent transaction took the key.';
 
@@ -15342,20 +15660,24 @@ set jit = off
 as $$
 declare
   target constant queue := _find_queue(queue);
-  unblocked bigint;
+  ids bigint[];
 begin
   perform _check_caller('unblock_group');
   if group_key is null then
     raise exception 'group_key must not be null' using errcode = '22023';
   end if;
-  update dead_job d
-  set blocks = false
-  where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
-  get diagnostics unblocked = row_count;
-  if unblocked > 0 then
+  with unblocked as (
+    update dead_job d
+    set blocks = false
+    where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks
+    returning d.id
+  )
+  select array(table unblocked) into ids;
+  if cardinality(ids) > 0 then
+    perform _start_dead_retention(ids);
     perform _unpark_group_jobs(array[_slot_item(target.id, group_key)]);
   end if;
-  return unblocked;
+  return cardinality(ids)::bigint;
 end
 $$;
 
@@ -17926,6 +18248,42 @@ comment on function get_job_errors is
   'dead-letter queue, returns those of its dead letter, or of the job that replayed the dead '
   'letter. Errors: 22023.';
 
+-- get_keep_dead: returns the keep_dead that a job was enqueued with.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
+create or replace function get_keep_dead(job_id bigint)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return _own_keep_dead(job_id, coalesce(
+    (select j.redrives from job j where j.id = get_keep_dead.job_id),
+    (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
+    (select d.redrives from done_job d
+      where d.id = get_keep_dead.job_id and d.outcome = 'cancelled' and d.keep_until > clock
+      limit 1)));
+end
+$$;
+
+comment on function get_keep_dead is
+  'Returns the option keep_dead of a live, dead or cancelled job. The longest duration, '
+  '9007199254740 ms, means forever. Returns null if the queue''s setting applies, and for a job '
+  'that is done or no longer stored. Errors: 22023.';
+
 -- get_progress: returns the progress of a job.
 --
 -- Locks:  none.
@@ -20016,6 +20374,12 @@ as $$
       '(queue_id, dead_at)'),
     ('dead_job_blocks', 'dead_job', 'plain',
       '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
@@ -20070,6 +20434,10 @@ as $$
       '(job_id)'),
     ('job_external_id_sweep', 'job_external_id', 'plain',
       '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
     ('link_of', 'link', 'unique',
@@ -20345,6 +20713,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job']),
@@ -20650,6 +21019,11 @@ begin
   perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
   from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
   where l.type = 'run_limit';
+  perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
+  from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
+  where l.type = 'retention';
+  perform _start_dead_retention(
+    array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q
@@ -20855,6 +21229,9 @@ begin
     when 'run_limit' then
       perform jsonb_populate_record(null::run_limit, given),
         _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'retention' then
+      perform jsonb_populate_record(null::job_retention, given),
+        _duration_option(given, 'keep_dead', forever => true);
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else
@@ -21021,6 +21398,13 @@ begin
   select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
   from _exported_jobs(queue_ids, clock) x
   cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('retention', null, to_jsonb(r) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
   where x.outcome is distinct from 'acked'
   order by r.job_id;
 
@@ -21534,6 +21918,7 @@ begin
       ('done_job', 'done_job', '{queue}'),
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
+      ('retention', null, '{job_id,keep_dead}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -22193,6 +22578,53 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
+-- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
+-- returns their number.
+--
+-- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
+-- Raises: nothing.
+-- Notes:  The budget is charged the stored size, because a deletion does not decompress.
+create or replace function _delete_dead_jobs(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed constant record := _budget_left('dead');
+  bytes bigint;
+begin
+  if coalesce(cardinality(ids), 0) = 0 then
+    return 0::bigint;
+  end if;
+  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
+  from (
+    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
+    from (
+      select x.id, x.dead_at,
+        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+      from dead_job x
+      where x.id = any (ids)
+      offset 0
+    ) d
+  ) u
+  where u.before < allowed.bytes;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  delete from dead_job d where d.id = any (ids);
+  perform _spend_budget('dead', cardinality(ids), bytes);
+  perform _delete_side_rows(ids);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
+
 -- _expire_in_queue: dead-letters up to n expired jobs of one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
@@ -22583,8 +23015,9 @@ return coalesce(nullif(
 
 comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
 
--- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys.
--- It starts after the given id, and continues with the lowest id when it has reached the highest.
+-- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
+-- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
+-- has reached the highest.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -22610,6 +23043,7 @@ begin
       (select _queue_of(j.lane_id) from job j
        where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
       (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
       (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
     exit when wrapped and (previous <= after) is not true;
     if previous is null then
@@ -22623,7 +23057,7 @@ begin
 end
 $$;
 
-comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
+comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
 
 -- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
 --
@@ -22661,7 +23095,11 @@ begin
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
         select from dead_job d
-        where d.queue_id = q.id and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        where d.queue_id = q.id
+          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
         union all
         select from dedup k
         where k.queue_id = q.id
@@ -22704,13 +23142,125 @@ $$;
 
 comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
 
--- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
+-- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
+-- and returns their number.
 --
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_side_rows.
+-- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
 -- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged. The longest duration means forever,
---         because intervals are finite before PostgreSQL 17.
---         The call's budget is charged the stored size, because a deletion does not decompress.
+-- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
+create or replace function _purge_by_own_retention(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  outdated tid[];
+begin
+  select array_agg(u.job_id) filter (where u.applies),
+    array_agg(u.ctid) filter (where not u.applies)
+  into ids, outdated
+  from (
+    select p.ctid, p.job_id, exists (
+      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+    from dead_purge p
+    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
+    order by p.purge_at
+    limit n
+    for update skip locked
+  ) u;
+  if outdated is not null then
+    delete from dead_purge p where p.ctid = any (outdated);
+    perform _spend_budget('dead', cardinality(outdated));
+  end if;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  -- The job may have been redriven and have died again since the statement above.
+  return _delete_dead_jobs(array(
+    select d.id
+    from dead_job d
+    where d.id = any (ids)
+      and not d.blocks
+      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+    for update skip locked));
+end
+$$;
+
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
+
+-- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
+-- their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
+--         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
+--         reads the range once more.
+create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  ids bigint[];
+  kept bigint[];
+  last_at timestamptz;
+  step record;
+begin
+  select array_agg(d.id), max(d.dead_at),
+    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
+  into ids, last_at, kept
+  from (
+    select x.id, x.dead_at, x.redrives
+    from dead_job x
+    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
+    order by x.dead_at
+    limit n
+    for update skip locked
+  ) d;
+  if kept is null then
+    return _delete_dead_jobs(ids);
+  end if;
+
+  -- A job that died under release 0002 has no row in dead_purge.
+  perform _schedule_dead_purges(kept);
+  step := _purge_dead_range(queue_id, start, last_at, n);
+  perform _spend_budget('dead', cardinality(kept));
+  if step.complete then
+    delete from dead_scan s
+    where s.ctid = any (array(
+      select x.ctid from dead_scan x
+      where x.queue_id = queue_id and x.dead_until = 'infinity'
+      for update skip locked));
+    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
+    perform _add_dead_scan(queue_id, start, last_at, waits => true);
+  end if;
+  return step.purged;
+end
+$$;
+
+comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
+
+-- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
+-- returns their number.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  A dead job that blocks its group is never purged.
 create or replace function _purge_dead_jobs(target queue, n integer)
 returns bigint
 language plpgsql
@@ -22723,40 +23273,150 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  allowed constant record := _budget_left('dead');
-  purged bigint;
-  bytes bigint;
-  ids bigint[];
+  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
+    then clock - target.keep_dead else '-infinity' end;
+  purged bigint := 0::bigint;
 begin
-  with due as (
-    select x.id, x.dead_at,
-      pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
-    from dead_job x
-    where x.queue_id = target.id
-      and x.dead_at < case when target.keep_dead < interval '9007199254740 ms'
-        then clock - target.keep_dead else '-infinity' end
-      and not x.blocks
-    order by x.dead_at
-    limit least(n, allowed.n)
-    for update skip locked
-  ), taken as (
-    select u.id, u.size
-    from (select *, sum(size) over (order by dead_at, id) - size as before from due) u
-    where u.before < allowed.bytes
-  ), removed as (
-    delete from dead_job d where d.id = any (array(select t.id from taken t))
-    returning d.id
-  )
-  select count(*), (select sum(t.size)::bigint from taken t), array_agg(r.id)
-  into purged, bytes, ids
-  from removed r;
-  perform _spend_budget('dead', purged, bytes);
-  perform _delete_side_rows(ids) where ids is not null;
+  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
+    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  purged := purged + _purge_by_queue_retention(
+    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  if exists (select from dead_scan s where s.queue_id = target.id) then
+    purged := purged + _recheck_dead_jobs(
+      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  end if;
   return purged;
 end
 $$;
 
-comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than keep_dead and returns their number.';
+comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
+
+-- _purge_dead_range: deletes up to n jobs without their own keep_dead from a range of dead_at.
+-- `complete` is false if a limit may have stopped it.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
+--         as the last one. The index has no order among these, so a range cannot divide them.
+create or replace function _purge_dead_range(
+  queue_id bigint,
+  dead_after timestamptz,
+  dead_until timestamptz,
+  n integer,
+  out purged bigint,
+  out complete boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id
+    from dead_job d
+    where d.queue_id = _purge_dead_range.queue_id
+      and d.dead_at > dead_after and d.dead_at <= dead_until
+      and not d.blocks
+      and _own_keep_dead(d.id, d.redrives) is null
+    order by d.dead_at
+    limit n
+    for update skip locked);
+begin
+  purged := _delete_dead_jobs(ids);
+  complete := purged = cardinality(ids) and purged < n;
+end
+$$;
+
+comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
+
+-- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
+-- without their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
+-- Raises: nothing.
+-- Notes:  A range stays until no such job is left in it. It also stays while it ends after
+--         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
+--         the last job before it, or if the clock was set back before it.
+create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start timestamptz;
+  scan record;
+  examined bigint;
+  last_at timestamptz;
+  deleted bigint;
+  purged bigint := 0::bigint;
+begin
+  for scan in
+    select s.ctid, s.dead_after, s.dead_until,
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
+    from dead_scan s
+    where s.queue_id = queue_id
+    order by s.dead_until
+    limit least(n, 100)
+  loop
+    exit when n <= 0;
+    if scan.dead_until = 'infinity' then
+      continue when scan.dead_after < _now() and exists (
+        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
+    else
+      continue when scan.waiting;
+    end if;
+    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
+    continue when not found;
+
+    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < start then
+      scan.dead_until := least(scan.dead_until, start);
+      select count(*), max(d.dead_at) into examined, last_at
+      from (
+        select x.dead_at
+        from dead_job x
+        where x.queue_id = queue_id
+          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
+          and not x.blocks
+        order by x.dead_at
+        limit n
+      ) d;
+      if examined > 0 then
+        exit when last_at >= cutoff;
+        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
+        purged := purged + deleted;
+        n := n - examined::integer;
+        perform _spend_budget('dead', greatest(examined - deleted, 0));
+        continue when exists (
+          select from dead_job d
+          where d.queue_id = queue_id
+            and d.dead_at > scan.dead_after and d.dead_at <= last_at
+            and not d.blocks
+            and _own_keep_dead(d.id, d.redrives) is null);
+        if n = 0 and last_at < scan.dead_until then
+          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
+          exit;
+        end if;
+      end if;
+    end if;
+    delete from dead_scan s where s.ctid = scan.ctid;
+  end loop;
+  return purged;
+end
+$$;
+
+comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
 
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
 --
@@ -23427,7 +24087,7 @@ as $$
 begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_group_limits(n)]);
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n)]);
 end
 $$;
 
@@ -25882,7 +26542,11 @@ begin
        order by s.due_at limit 1),
       (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
        where d.queue_id = q.id and not d.blocks
+         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
        order by d.dead_at limit 1),
+      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
+       where p.queue_id = q.id
+       order by p.purge_at limit 1),
       (select k.sweep_at from dedup k
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),

@@ -37,7 +37,7 @@ def rendered() -> str:
     # These functions are inlined, so they always run with the path of their caller.
     inlined = (
         "_attempt_start|_groups_below|_history_row|_key_row|_kept_lane|_next_job_id"
-        "|_producer_clock|_watermark"
+        "|_dead_scan_start|_producer_clock|_watermark"
     )
     sql = re.sub(
         rf"(?s)(function (?:{inlined})\(.*?\n)as ", rf"\1set search_path = {PATH}\nas ", sql

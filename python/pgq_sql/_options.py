@@ -22,6 +22,7 @@ class ItemOptions(TypedDict, total=False):
 
     max_attempts: int | None
     keep_done: timedelta | None
+    keep_dead: timedelta | None
     max_run_time: timedelta | None
     dedup_mode: DedupMode | None
     dedup_for: timedelta | None
@@ -83,6 +84,7 @@ OPTIONS = {
     "group_rate_interval": Option("interval", "0003", "queues"),
     "group_rate_limit": Option("integer", "0003", "queues"),
     "items": Option("jsonb", "0002", "batches"),
+    "keep_dead": Option("interval", "0003"),
     "keep_done": Option("interval", "0002"),
     "last_error": Option("text", "0002"),
     "max_backlog": Option("integer", "0002", "queues"),

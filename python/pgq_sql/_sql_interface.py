@@ -139,6 +139,7 @@ FUNCTIONS = {
         "payload", "progress", "result", "reason", "ended_at")),
     "get_job_errors": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ("job_id", "queue",
         "number", "failed_job_id", "attempt", "failed_at", "worker", "error", "details")),
+    "get_keep_dead": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "get_progress": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "get_result": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ("state", "kept",
         "result", "reason", "error", "letter_id")),

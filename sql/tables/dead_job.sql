@@ -1,4 +1,4 @@
--- dead_job: complete copies of jobs that failed permanently, kept for the queue's keep_dead.
+-- dead_job: complete copies of jobs that failed permanently, kept for their keep_dead.
 create table dead_job (
   id bigint primary key,
   queue_id bigint not null,

@@ -52,6 +52,7 @@ INLINED = [
     "_next_job_id",
     "_producer_clock",
     "_attempt_start",
+    "_dead_scan_start",
     "_history_row",
     "_watermark",
 ]

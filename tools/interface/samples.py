@@ -26,7 +26,8 @@ JOBS = r"""
     -- Dead jobs, a dead letter and a blocked group.
     select enqueue('dropped', '"orphan"'), enqueue('routed', '"letter"'),
       enqueue('groups', '"blocker"', group_key => 'blocked'),
-      enqueue('mails', '"dead"', headers => '{"task": "send"}', dedup_key => 'dead');
+      enqueue('mails', '"dead"', headers => '{"task": "send"}', dedup_key => 'dead',
+        options => '{"keep_dead": "36000 days"}');
     select dead_letter(job_id, token, 'fatal')
     from unnest('{dropped,routed,groups,mails}'::text[]) n, claim(n, 'w');
     select drop_queue('dropped'), pause_queue('routed');

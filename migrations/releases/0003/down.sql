@@ -21,7 +21,12 @@ begin
   perform _wake_groups(q, null) from queue q where q.id = any (limited) and q.current;
 end $$;
 
+-- Release 0002 would reject this option at every tick.
+delete from schedule_option where options - 'keep_dead' = '{}';
+update schedule_option set options = options - 'keep_dead' where options ? 'keep_dead';
+
 -- At the next downgrade.
+drop table if exists dead_purge, dead_scan, job_retention;
 drop table if exists
   attempt_start, custom_lease, group_setting, group_sweep, group_throttle, moved_jobs,
   postponed_job, remote_subscription, schedule_declaration, schedule_owner;

@@ -62,6 +62,33 @@ create table if not exists custom_lease (
 create index if not exists custom_lease_queue on custom_lease (queue_id);
 create sequence if not exists starts_known_from;
 
+create table if not exists job_retention (
+  job_id bigint primary key,
+  keep_dead interval not null,
+  sweep_at timestamptz not null
+);
+
+create index if not exists job_retention_sweep on job_retention (sweep_at);
+
+create table if not exists dead_purge (
+  job_id bigint not null,
+  redrives integer not null,
+  queue_id bigint not null,
+  purge_at timestamptz not null,
+  primary key (job_id, redrives)
+);
+
+create index if not exists dead_purge_due on dead_purge (queue_id, purge_at);
+
+create table if not exists dead_scan (
+  queue_id bigint not null,
+  dead_after timestamptz not null,
+  dead_until timestamptz not null,
+  writer bigint not null,
+  waits boolean not null,
+  primary key (queue_id, dead_until, writer)
+);
+
 create table if not exists group_setting (
   queue_id bigint not null,
   group_key text collate "C" not null,
@@ -109,6 +136,7 @@ begin
     alter table custom_lease replica identity full;
   end if;
   foreach added in array
+    '{dead_purge, dead_scan, job_retention}'::regclass[] ||
     '{attempt_start, custom_lease, group_throttle, postponed_job}'::regclass[]
   loop
     if storage <> (select relpersistence from pg_class where oid = added) then
@@ -140,6 +168,7 @@ create index if not exists remote_subscription_words on remote_subscription ((pa
 -- Release 0002 has not kept these rows up to date since the downgrade.
 delete from group_setting;
 delete from group_throttle;
+delete from dead_scan;
 delete from remote_subscription;
 delete from schedule_declaration;
 delete from schedule_owner;
@@ -203,6 +232,7 @@ begin
         ('schedule_declaration', 'schedule'), ('schedule_owner', 'schedule'),
         ('group_sweep', 'group_cursor'), ('attempt_start', 'run_limit'),
         ('custom_lease', 'run_limit'), ('starts_known_from', 'timeline'),
+        ('job_retention', 'run_limit'), ('dead_purge', 'dead_job'), ('dead_scan', 'dead_job'),
         ('group_setting', 'queue_option'), ('group_throttle', 'throttle'),
         ('postponed_job', 'throttle')
     ) t (added, model)

@@ -10,7 +10,7 @@ from .._options import JOB_OPTIONS, OPTIONS
 from .._sql_interface import FUNCTIONS
 from ..batches import BatchItem
 from ..errors import InvalidArgument
-from ._statements import ADAPTERS, aware
+from ._statements import ADAPTERS, LONGEST_MS, aware
 
 # Outboxes and batch items also put arguments of `enqueue` into JSON.
 _TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in OPTIONS.items()}
@@ -70,6 +70,8 @@ def _keyword_to_json(name: str, given: Any) -> object:
         return [_plain_item(item) for item in given]
     if _TYPES[name] == "jsonb":
         return given
+    if name == "keep_dead" and given == timedelta.max:
+        return f"{LONGEST_MS} ms"
     value = ADAPTERS[_TYPES[name]](name, given)
     if isinstance(value, timedelta):
         # The view queue_options and the dashboard show this text.

@@ -155,9 +155,10 @@ def job(request: Request) -> Response:
     """Show a job, its failed attempts, its related jobs and why it is waiting."""
     found = find_job(request)
     job_id = found["job_id"]
-    started_at = None
-    with suppress(VersionMismatch):  # Release 0002 has no start times.
+    started_at = keep_dead = None
+    with suppress(VersionMismatch):  # Release 0002 has neither.
         started_at = client_of(request).get_started_at(job_id)
+        keep_dead = client_of(request).get_keep_dead(job_id)
     group = None
     if found["group_key"] is not None and has_queue(request, found):
         group = _groups.state_of(request, found["queue"], found["group_key"])
@@ -165,7 +166,7 @@ def job(request: Request) -> Response:
     return render(
         request,
         "job",
-        job={**found, "started_at": started_at},
+        job={**found, "started_at": started_at, "keep_dead": keep_dead},
         task_length=MAX_SHOWN,
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),

@@ -10,7 +10,7 @@ from ._actions import LIVE, has_queue, outcomes_of
 from ._confirmation import ask
 from ._jobs import find_job
 from ._outcomes import Result
-from ._queries import select
+from ._queries import has_release, select
 from ._render import url
 
 # The payload and the headers stay in the database, and the form supplies no argument.
@@ -18,7 +18,8 @@ _COPY = """{schema}.get_job(%(id)s::bigint) j, {schema}.enqueue(
   j.queue, j.payload, j.priority, headers => j.headers, group_key => j.group_key,
   max_attempts => j.max_attempts, visibility_timeout => j.visibility_timeout,
   retry_backoff => j.retry_backoff, retry_factor => j.retry_factor, retry_delay => j.retry_delay,
-  retry_max_delay => j.retry_max_delay, retry_jitter => j.retry_jitter) e"""
+  retry_max_delay => j.retry_max_delay, retry_jitter => j.retry_jitter"""
+_KEEP_DEAD = ", options => jsonb_build_object('keep_dead', {schema}.get_keep_dead(j.job_id))"
 
 
 def ask_copy(request: Request) -> Response:
@@ -33,6 +34,8 @@ def ask_copy(request: Request) -> Response:
         "The copy has no dedup key, external id, parent or dependencies."
         " Its expiry, run-time limit and keep_done are those of the queue."
     ]
+    if job["state"] != "done" and has_release(request, "0003"):
+        notes.append("If this job has its own keep_dead, the copy has it too.")
     settings = "lease duration and retry settings"
     if job["retry_backoff"] is None:
         settings = "and max_attempts"
@@ -52,7 +55,8 @@ def ask_copy(request: Request) -> Response:
 def copy(request: Request) -> Result:
     """Enqueue a copy of a job."""
     job = find_job(request)
-    rows = select(request, ["e.job_id as job_id", "e.outcome as outcome"], _COPY, id=job["job_id"])
+    source = _COPY + (_KEEP_DEAD if has_release(request, "0003") else "") + ") e"
+    rows = select(request, ["e.job_id as job_id", "e.outcome as outcome"], source, id=job["job_id"])
     outcomes = outcomes_of(rows) or [("gone", job["job_id"])]
     # A worker may finish the copy at once, so its own page may not exist.
     subject = {"job": job["job_id"], "queue": job["queue"]}

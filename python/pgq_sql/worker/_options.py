@@ -48,6 +48,7 @@ class Schedule:
     keep_done: timedelta | None = None
     max_run_time: timedelta | None = None
     options: Mapping[str, object] | None = None
+    keep_dead: timedelta | None = None
 
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]

@@ -21,6 +21,9 @@ begin
     target.keep_done := nullif(
       coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
   end if;
+  if options ? 'keep_dead' then
+    perform _duration_option(options, 'keep_dead', forever => true);
+  end if;
   if options ? 'max_run_time' then
     perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
   end if;

@@ -7,5 +7,5 @@ create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_done, last_error,
-  max_run_time, suspended}'::text[];
+return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
+  last_error, max_run_time, suspended}'::text[];

@@ -17,20 +17,24 @@ set jit = off
 as $$
 declare
   target constant queue := _find_queue(queue);
-  unblocked bigint;
+  ids bigint[];
 begin
   perform _check_caller('unblock_group');
   if group_key is null then
     raise exception 'group_key must not be null' using errcode = '22023';
   end if;
-  update dead_job d
-  set blocks = false
-  where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks;
-  get diagnostics unblocked = row_count;
-  if unblocked > 0 then
+  with unblocked as (
+    update dead_job d
+    set blocks = false
+    where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks
+    returning d.id
+  )
+  select array(table unblocked) into ids;
+  if cardinality(ids) > 0 then
+    perform _start_dead_retention(ids);
     perform _unpark_group_jobs(array[_slot_item(target.id, group_key)]);
   end if;
-  return unblocked;
+  return cardinality(ids)::bigint;
 end
 $$;
 

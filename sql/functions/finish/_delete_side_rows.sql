@@ -24,6 +24,12 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from dead_purge p
+  where p.ctid = any (array(
+    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
+  delete from job_retention r
+  where r.ctid = any (array(
+    select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));

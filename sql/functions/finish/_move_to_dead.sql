@@ -31,6 +31,7 @@ declare
   last_errors text[];
   sought boolean[];
   forwarded bigint[];
+  flagged bigint[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
@@ -73,6 +74,7 @@ begin
           'keep_done', (
             select coalesce(r.keep_done, '0') from queue o
             where o.version = r.settings and o.keep_done is distinct from r.keep_done),
+          'keep_dead', _own_keep_dead(r.id, r.redrives),
           'max_run_time', (
             select l.max_run_time from run_limit l where l.job_id = r.id and l.token = 0))), '{}')))
     from removed r
@@ -104,14 +106,18 @@ begin
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
+    array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, forwarded, items, letter_ids, old_ids
+  into gone, last_errors, sought, forwarded, flagged, items, letter_ids, old_ids
   from removed r;
+  if flagged is not null then
+    perform _schedule_dead_purges(flagged);
+  end if;
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i]);
     -- get_result looks for a job with keep_done, and an external id for one with a dedup key.

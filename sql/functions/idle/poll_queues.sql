@@ -63,7 +63,11 @@ begin
        order by s.due_at limit 1),
       (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
        where d.queue_id = q.id and not d.blocks
+         and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
        order by d.dead_at limit 1),
+      (select least(p.purge_at, clock + interval '2000 years') from dead_purge p
+       where p.queue_id = q.id
+       order by p.purge_at limit 1),
       (select k.sweep_at from dedup k
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),

@@ -106,6 +106,7 @@ as $$
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
       ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
       ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),

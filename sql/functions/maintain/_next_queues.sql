@@ -1,5 +1,6 @@
--- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs or dedup keys.
--- It starts after the given id, and continues with the lowest id when it has reached the highest.
+-- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
+-- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
+-- has reached the highest.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -25,6 +26,7 @@ begin
       (select _queue_of(j.lane_id) from job j
        where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
       (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
       (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
     exit when wrapped and (previous <= after) is not true;
     if previous is null then

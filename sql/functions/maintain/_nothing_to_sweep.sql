@@ -34,7 +34,11 @@ begin
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
         select from dead_job d
-        where d.queue_id = q.id and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        where d.queue_id = q.id
+          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
         union all
         select from dedup k
         where k.queue_id = q.id

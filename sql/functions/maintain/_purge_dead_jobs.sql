@@ -1,10 +1,9 @@
--- _purge_dead_jobs: deletes up to n dead jobs older than keep_dead and returns their number.
+-- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
+-- returns their number.
 --
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_side_rows.
+-- Locks:  as the functions that it calls, which skip locked rows.
 -- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged. The longest duration means forever,
---         because intervals are finite before PostgreSQL 17.
---         The call's budget is charged the stored size, because a deletion does not decompress.
+-- Notes:  A dead job that blocks its group is never purged.
 create or replace function _purge_dead_jobs(target queue, n integer)
 returns bigint
 language plpgsql
@@ -17,35 +16,19 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  allowed constant record := _budget_left('dead');
-  purged bigint;
-  bytes bigint;
-  ids bigint[];
+  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
+    then clock - target.keep_dead else '-infinity' end;
+  purged bigint := 0::bigint;
 begin
-  with due as (
-    select x.id, x.dead_at,
-      pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
-    from dead_job x
-    where x.queue_id = target.id
-      and x.dead_at < case when target.keep_dead < interval '9007199254740 ms'
-        then clock - target.keep_dead else '-infinity' end
-      and not x.blocks
-    order by x.dead_at
-    limit least(n, allowed.n)
-    for update skip locked
-  ), taken as (
-    select u.id, u.size
-    from (select *, sum(size) over (order by dead_at, id) - size as before from due) u
-    where u.before < allowed.bytes
-  ), removed as (
-    delete from dead_job d where d.id = any (array(select t.id from taken t))
-    returning d.id
-  )
-  select count(*), (select sum(t.size)::bigint from taken t), array_agg(r.id)
-  into purged, bytes, ids
-  from removed r;
-  perform _spend_budget('dead', purged, bytes);
-  perform _delete_side_rows(ids) where ids is not null;
+  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
+    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  purged := purged + _purge_by_queue_retention(
+    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  if exists (select from dead_scan s where s.queue_id = target.id) then
+    purged := purged + _recheck_dead_jobs(
+      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  end if;
   return purged;
 end
 $$;

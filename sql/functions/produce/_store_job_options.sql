@@ -30,6 +30,10 @@ begin
       last_error = left(options ->> 'last_error', 8192)
     where j.id = any (job_ids);
   end if;
+  if options ->> 'keep_dead' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
+  end if;
   if options ->> 'max_run_time' is not null then
     perform _apply_job_replacement(id) from unnest(job_ids) id;
     perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));

@@ -164,6 +164,7 @@ comment on function enqueue is
   'initial state. With the option dedup_aligned, the key is held until the next multiple of '
   'dedup_for, counted from the Unix epoch plus dedup_offset. options may also have '
   'keep_done, as in {"keep_done": "1 hour"}, which overrides the queue''s retention; a '
-  'replacement does not shorten it. Errors: JQ001, JQ003 '
+  'replacement does not shorten it. The option keep_dead replaces the queue''s keep_dead for this '
+  'job. Errors: JQ001, JQ003 '
   '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
   'if a concurrent transaction took the key.';

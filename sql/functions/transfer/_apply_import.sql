@@ -93,6 +93,11 @@ begin
   perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
   from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
   where l.type = 'run_limit';
+  perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
+  from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
+  where l.type = 'retention';
+  perform _start_dead_retention(
+    array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
   perform _defer_group_unparks(q), _notify_if_idle(q.id)
   from queue q

@@ -96,6 +96,9 @@ begin
     when 'run_limit' then
       perform jsonb_populate_record(null::run_limit, given),
         _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'retention' then
+      perform jsonb_populate_record(null::job_retention, given),
+        _duration_option(given, 'keep_dead', forever => true);
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else

@@ -158,6 +158,13 @@ begin
   order by r.job_id;
 
   return query
+  select _to_record('retention', null, to_jsonb(r) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
   from _exported_jobs(queue_ids, clock) x

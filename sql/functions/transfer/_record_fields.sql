@@ -23,6 +23,7 @@ begin
       ('done_job', 'done_job', '{queue}'),
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
+      ('retention', null, '{job_id,keep_dead}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),

@@ -466,6 +466,21 @@ class Retained(Feature):
                 assert bool(cell.job()) == stored
 
 
+class DeadRetained(Feature):
+    """The job stays dead for its own keep_dead, whenever it dies."""
+
+    def check(self, cell, expected):
+        if expected.live:
+            cell.advance(MINUTE)
+            (job,) = cell.client.claim(cell.q, "worker")
+            cell.client.dead_letter(job.job_id, job.token, "failed")
+        if (job := cell.job()) and job.state == "dead":
+            for offset, stored in ((-SECOND, True), (SECOND, False)):
+                cell.advance(job.ended_at + self.job["keep_dead"] + offset - cell.now)
+                cell.client.sweep_queue(cell.q)
+                assert bool(cell.job()) == stored
+
+
 FEATURES = {
     "plain": Feature(),
     "settings": Settings(
@@ -525,5 +540,7 @@ FEATURES = {
     "queue run limit": RunLimit({"max_run_time": RunLimit.lease}),
     "crash isolation": Crashed(),
     "queue retention": Retained({"keep_done": HOUR, "keep_dead": HOUR}),
+    "shorter keep_dead": DeadRetained(keep_dead=HOUR),
+    "longer keep_dead": DeadRetained({"keep_dead": HOUR}, keep_dead=DAY),
     "job retention": Retained(keep_done=HOUR, external_id="e"),
 }

@@ -211,6 +211,7 @@ CALLS = {
     "job_moved_to": "job_moved_to({done})",
     "get_progress": "get_progress({running})",
     "get_started_at": "get_started_at({running})",
+    "get_keep_dead": "get_keep_dead({running})",
     "get_job_errors": "get_job_errors({dead})",
     "get_external_ids": "get_external_ids({scheduled})",
     "get_job_by_external_id": "get_job_by_external_id('q', 'x')",

@@ -145,6 +145,15 @@ def test_a_copy_keeps_the_data_hidden(client, database, conn, caplog):
     assert rows == [(3,)]
 
 
+@pytest.mark.parametrize("keep_dead", [timedelta(0), timedelta(hours=3), timedelta.max, None])
+def test_a_copy_has_the_jobs_own_keep_dead(client, database, keep_dead):
+    client.enqueue("q", keep_dead=keep_dead)
+    with opened(database, auth=lambda _: True) as web:
+        assert ("<dt>Keep dead" in web.get("/jobs/1").text) == (keep_dead is not None)
+        submit(web, web.get("/jobs/1/copy"), "Enqueue a copy")
+    assert client.get_keep_dead(2) == keep_dead
+
+
 def test_a_copy_needs_the_producer_capability(client, role):
     dsn = role()
     client.enqueue("q")

@@ -61,6 +61,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         raise JobNotFound(f"job {job_id} does not exist", hint=hint)
     values = {field.name: getattr(found, field.name) for field in fields(found)}
     values["started_at"] = compatibility.started_at(ctx.client, job_id)
+    values["keep_dead"] = compatibility.keep_dead(ctx.client, job_id)
     task = shown_task(found.headers, found.payload)
     shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
     shown["external_id"] = ", ".join(external_ids) or None

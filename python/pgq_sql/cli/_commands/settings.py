@@ -31,7 +31,6 @@ from .._output.values import format_limit
 
 SETTINGS: dict[str, object] = {
     **RUN_OPTIONS,
-    "keep_dead": Annotated[Any, duration_option("How long to keep dead jobs.")],
     "dead_letter_queue": Annotated[
         str | None, typer.Option(help="Queue that receives this queue's dead jobs.")
     ],

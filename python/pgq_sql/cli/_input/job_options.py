@@ -43,6 +43,7 @@ RUN_OPTIONS: dict[str, object] = {
     "keep_done": Annotated[
         Any, duration_option("Keep a finished job and its result for this long.")
     ],
+    "keep_dead": Annotated[Any, duration_option("Keep a dead job for this long.")],
 }
 """The options that are also settings of a queue."""
 

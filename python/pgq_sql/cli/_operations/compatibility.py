@@ -64,6 +64,11 @@ def started_at(client: Client, job_id: int) -> datetime | None:
     return _if_available(lambda: client.get_started_at(job_id), None)
 
 
+def keep_dead(client: Client, job_id: int) -> timedelta | None:
+    """Return a job's own keep_dead, if it has one."""
+    return _if_available(lambda: client.get_keep_dead(job_id), None)
+
+
 def job_moved_to(client: Client, job_id: int) -> int | None:
     """Return the shard to which a job has moved, if any."""
     return _if_available(lambda: client.job_moved_to(job_id), None)

@@ -9,6 +9,7 @@ from typing import Any
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._statements import LONGEST_MS
 from ..._schema import _releases
 from ..._schema._versions import require_supported
 from ...errors import MIGRATE, VersionMismatch
@@ -75,6 +76,16 @@ class Inspecting(BaseClient):
         """
         started_at: datetime | None = await self._value(conn, "get_started_at", job_id=job_id)
         return started_at
+
+    async def get_keep_dead(
+        self, job_id: int, *, conn: AsyncJoinable | None = None
+    ) -> timedelta | None:
+        """Return the `keep_dead` of a live, dead or cancelled job. `timedelta.max` means forever.
+
+        Return None if the queue's setting applies. Requires schema release 0003.
+        """
+        kept: timedelta | None = await self._value(conn, "get_keep_dead", job_id=job_id)
+        return timedelta.max if kept == timedelta(milliseconds=LONGEST_MS) else kept
 
     async def explain_job(
         self, job_id: int, *, conn: AsyncJoinable | None = None

@@ -42,6 +42,7 @@ class Scheduling(BaseClient):
         dedup_key: str | None = None,
         headers: Mapping[str, object] | None = None,
         keep_done: timedelta | None = None,
+        keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,

@@ -46,6 +46,7 @@ class Producing(BaseClient):
         on_dead: OnDead | None = None,
         headers: Mapping[str, object] | None = None,
         keep_done: timedelta | None = None,
+        keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
         external_id: str | UUID | None = None,
         suspended: bool | None = None,
@@ -79,6 +80,9 @@ class Producing(BaseClient):
 
         `keep_done` overrides how long the queue keeps the finished job and its result, which `wait`
         returns. It requires schema release 0002.
+
+        `keep_dead` overrides how long the queue keeps the job if it dies. `timedelta.max` means
+        forever. It requires schema release 0003.
         """
         return Enqueued(*self._row(conn, "enqueue", **sql_arguments("enqueue", locals())))
 
@@ -108,6 +112,7 @@ class Producing(BaseClient):
         depends_on: Sequence[int] | None = None,
         on_dead: OnDead | None = None,
         keep_done: timedelta | None = None,
+        keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
         suspended: bool | None = None,
         attempt: int | None = None,
@@ -166,6 +171,7 @@ class Producing(BaseClient):
         expires_in: timedelta | None = None,
         strict: bool = False,
         keep_done: timedelta | None = None,
+        keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,
         external_id: str | UUID | None = None,
         suspended: bool | None = None,

@@ -1,0 +1,35 @@
+-- get_keep_dead: returns the keep_dead that a job was enqueued with.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
+create or replace function get_keep_dead(job_id bigint)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return _own_keep_dead(job_id, coalesce(
+    (select j.redrives from job j where j.id = get_keep_dead.job_id),
+    (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
+    (select d.redrives from done_job d
+      where d.id = get_keep_dead.job_id and d.outcome = 'cancelled' and d.keep_until > clock
+      limit 1)));
+end
+$$;
+
+comment on function get_keep_dead is
+  'Returns the option keep_dead of a live, dead or cancelled job. The longest duration, '
+  '9007199254740 ms, means forever. Returns null if the queue''s setting applies, and for a job '
+  'that is done or no longer stored. Errors: 22023.';
