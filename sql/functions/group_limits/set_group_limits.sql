@@ -1,7 +1,6 @@
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as _lock_queue_table, so that the queue's policy cannot change; the group's row in
---         group_setting; as _wake_groups.
+-- Locks:  as _lock_queue_table, so that the queue's policy cannot change; then as resume_group.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -37,6 +36,7 @@ begin
   given := row(
     target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
 
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,
