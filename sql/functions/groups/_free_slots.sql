@@ -5,6 +5,8 @@
 -- Raises: nothing.
 -- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
 --         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
+--         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
+--         That happens when _hold_group parks a retried job after it has postponed a later one.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -40,6 +42,15 @@ begin
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_unparked()
       and j.run_at <= clock
+      and ((coalesce(j.resume_at, j.run_at), j.id) > (
+        select coalesce(p.resume_at, p.run_at), p.id
+        from job p
+        where _queue_of(p.lane_id) = target.id
+          and p.group_key = _free_slots.group_key
+          and p.turn = _turn_parked_group()
+          and (p.expires_at is null or p.expires_at > clock)
+        order by coalesce(p.resume_at, p.run_at), p.id
+        limit 1)) is not true
   );
 end
 $$;
