@@ -6808,6 +6808,8 @@ comment on function _excess_slot_holders is 'Private: returns the slot holders b
 -- Raises: nothing.
 -- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
 --         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
+--         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
+--         That happens when _hold_group parks a retried job after it has postponed a later one.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -6843,6 +6845,15 @@ begin
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_unparked()
       and j.run_at <= clock
+      and ((coalesce(j.resume_at, j.run_at), j.id) > (
+        select coalesce(p.resume_at, p.run_at), p.id
+        from job p
+        where _queue_of(p.lane_id) = target.id
+          and p.group_key = _free_slots.group_key
+          and p.turn = _turn_parked_group()
+          and (p.expires_at is null or p.expires_at > clock)
+        order by coalesce(p.resume_at, p.run_at), p.id
+        limit 1)) is not true
   );
 end
 $$;
@@ -9895,8 +9906,10 @@ comment on function pause_group is
 
 -- resume_group: ends the pause of a group.
 --
--- Locks:  the group's row in group_setting; as _wake_groups.
+-- Locks:  the queue's lock of group limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+-- Notes:  The row is locked second, because a claim's transaction that has the first lock may go on
+--         to call pause_group.
 create or replace function resume_group(queue text, group_key text)
 returns boolean
 language plpgsql
@@ -9911,6 +9924,7 @@ begin
   perform _require_read_committed('resume_group');
   target := _find_queue(queue);
   perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id
@@ -9930,8 +9944,7 @@ comment on function resume_group is
 
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as _lock_queue_table, so that the queue's policy cannot change; the group's row in
---         group_setting; as _wake_groups.
+-- Locks:  as _lock_queue_table, so that the queue's policy cannot change; then as resume_group.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -9967,6 +9980,7 @@ begin
   given := row(
     target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
 
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,

@@ -3750,6 +3750,15 @@ begin
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_unparked()
       and j.run_at <= clock
+      and ((coalesce(j.resume_at, j.run_at), j.id) > (
+        select coalesce(p.resume_at, p.run_at), p.id
+        from job p
+        where _queue_of(p.lane_id) = target.id
+          and p.group_key = _free_slots.group_key
+          and p.turn = _turn_parked_group()
+          and (p.expires_at is null or p.expires_at > clock)
+        order by coalesce(p.resume_at, p.run_at), p.id
+        limit 1)) is not true
   );
 end
 $$;
@@ -13356,6 +13365,7 @@ begin
   perform _require_read_committed('resume_group');
   target := _find_queue(queue);
   perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id
@@ -13612,6 +13622,7 @@ begin
   given := row(
     target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
 
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,

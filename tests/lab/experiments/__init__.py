@@ -19,6 +19,7 @@ NAMES = (
     "network",
     "pooler",
     "histories",
+    "tenants",
     "steps",
     "models",
     "mutants",
