@@ -34,7 +34,8 @@ begin
       using errcode = '22023', detail = format('group_limit = %s', group_limit);
   end if;
   given := row(
-    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval), null::timestamptz);
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
+    null::timestamptz);
 
   perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
