@@ -25625,7 +25625,7 @@ begin
   select l.slots, least(n, l.allowance) into target.group_limit, n
   from _group_limits(target, group_key, _now()) l;
   if n = 0 then
-    return '{}';
+    return '{}'::tid[];
   end if;
   -- The jobs after the first may be parked.
   perform _unpark_group_jobs(
