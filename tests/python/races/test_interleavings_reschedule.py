@@ -1,5 +1,7 @@
 """Races between reschedule and claims, replacements, acks and the end of a group's pause."""
 
+from datetime import timedelta
+
 import pytest
 
 from harness.races.interleaving import Race
@@ -69,3 +71,11 @@ RUNNING = [(1, "running", 1, 1)]
 )
 def test_races_of_reschedule(stage, race):
     stage.race(race)
+
+
+def test_an_earlier_time_notifies_an_idle_consumer(client, conn):
+    job_id = client.enqueue("q", delay=timedelta(days=1)).job_id
+    (channel,) = conn.execute("select pgq_sql.wait_begin('q')").fetchone()
+    conn.execute(f'listen "{channel}"')
+    assert client.reschedule(job_id, delay=timedelta(hours=1)) == "rescheduled"
+    assert len(list(conn.notifies(timeout=10, stop_after=1))) == 1
