@@ -9846,7 +9846,10 @@ begin
   end if;
   if key is null then
     perform _defer_group_unparks(target);
-  elsif _free_slots(target, key) > 0 then
+  elsif _free_slots(target, key) > 0
+    -- A held group that was full has no postponed job. A claim must meet it to postpone one.
+    or ids = '{}' and (select l.held_until is not null from _group_limits(target, key, clock) l)
+  then
     perform _unpark_group_jobs(array[_slot_item(target.id, key)]);
   end if;
   perform _notify_if_idle(target.id);

@@ -123,6 +123,17 @@ def test_resume_keeps_the_delay_of_a_retry(q, limit):
     assert drain(q)[0] == first
 
 
+def test_slots_added_during_a_pause_are_used_after_it(q):
+    jobs = add(q, "a", 3)
+    ((job_id, token, _),) = claim(q)
+    q.execute("select retry(%s, %s, 'later', '1 day')", (job_id, token))
+    assert claim(q) == []
+    q.execute("select pause_group('q', 'a', duration => '1 min'), set_group_limits('q', 'a', 3)")
+    assert claim(q) == []
+    wait(q, "1 min")
+    assert drain(q) == jobs[1:]
+
+
 @pytest.mark.parametrize("change", ["cancel", "suspend", "dead_letter_job", "promote"])
 def test_a_group_continues_without_its_postponed_job(q, change):
     q.execute("select alter_queue('q', dead_group => 'skip')")
