@@ -94,6 +94,17 @@ def test_enqueue_options(conn, database, monkeypatch):
     assert jobs == [("ready", 0), ("ready", 2), ("suspended", 0)]
 
 
+def test_limits(conn, database, monkeypatch):
+    monkeypatch.setenv("PGQ_DSN", database)
+    page = "docs/howto/policies.md"
+
+    run_sql(conn, page, pause=0.001)
+    exec(code(page, "python"), {})
+
+    query = "select count(*) from pgq_sql.queue_options where queue = 'webhooks'"
+    assert conn.execute(query).fetchone() == (2,)
+
+
 def test_results(conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     page = "docs/howto/results.md"
