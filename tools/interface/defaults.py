@@ -39,6 +39,19 @@ def _group_order(conn: Connection) -> str:
     return f"jobs of the groups b b c a run in the order {' '.join(groups)}"
 
 
+def _group_rate_limit(conn: Connection) -> str:
+    conn.execute("select enqueue('defaults', group_key => 'a') from generate_series(1, 200)")
+    started = conn.execute("select from claim_group('defaults', 'w', 200)").rowcount
+    return f"{started} of 200 jobs of a group start at once"
+
+
+def _group_rate_interval(conn: Connection) -> str:
+    conn.execute("""select alter_queue('defaults', options => '{"group_rate_limit": 1}')""")
+    query = "select l.rate_interval::text from queue q, _group_limits(q, 'a', now()) l"
+    ((interval,),) = conn.execute(f"{query} where q.name = 'defaults' and q.current")
+    return f"a rate applies to an interval of {interval}"
+
+
 def _max_backlog(conn: Connection) -> str:
     query = "select finding from doctor() where subject ~ 'defaults' and finding ~ 'backlog'"
     conn.execute("select enqueue_many('defaults', array_fill('{}'::jsonb, '{2000}'))")
@@ -57,6 +70,8 @@ def _max_run_time(conn: Connection) -> str:
 
 OPTIONS: dict[str, Callable[[Connection], str]] = {
     "group_order": _group_order,
+    "group_rate_interval": _group_rate_interval,
+    "group_rate_limit": _group_rate_limit,
     "max_backlog": _max_backlog,
     "max_run_time": _max_run_time,
 }
