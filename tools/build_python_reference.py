@@ -49,6 +49,7 @@ PARTS = {
     "schedules": "Schedules",
     "consume": "Claim and settle jobs",
     "control": "Manage queues and jobs",
+    "groups": "Manage groups",
     "filtering": "Select jobs by filter",
     "inspect": "Inspection and maintenance",
     "failures": "Job errors",
@@ -88,7 +89,7 @@ def render() -> str:
     rest = [one for one in offered.values() if one not in [*results, *errors, *clients]]
     for one in sorted(rest, key=_place):
         parts += _class(one, known)
-    parts += ["\n## Types of arguments\n", *_aliases(aliases)]
+    parts += ["\n## Types and values of arguments\n", *_aliases(aliases)]
     parts.append("\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n")
     for one in sorted(results, key=_place):
         parts += _class(one, known)
@@ -104,7 +105,7 @@ def render() -> str:
 
 
 def _aliases(names: list[str]) -> Iterator[str]:
-    """Yield a section for each type alias, from the docstring below its definition."""
+    """Yield a section for each type alias or constant, from the docstring below its definition."""
     for name in names:
         for path in sorted((ROOT / "python" / "pgq_sql").rglob("_*.py")):
             body = ast.parse(path.read_text()).body

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import NamedTuple, TypedDict
+from typing import Final, NamedTuple, TypedDict
 from uuid import UUID
 
 from .words import Backoff, DedupMode, OnDead
 
-UNLIMITED = 1_000_000_000
+UNLIMITED: Final = 1_000_000_000
 """Stands for no limit in `group_limit`, and in the `rate_limit` of `set_group_limits`."""
 
 

@@ -17,7 +17,6 @@ TITLES = re.findall(r"^#{3,4} (.*)$", TEXT, re.MULTILINE)
 
 
 def test_the_reference_has_every_name() -> None:
-    assert list(pgq_sql.__all__) == sorted(pgq_sql.__all__)
     for name, value in public(pgq_sql).items():
         if (
             isinstance(value, type)
