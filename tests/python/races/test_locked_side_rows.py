@@ -18,6 +18,8 @@ QUEUE_ROWS = {
 JOB_ROWS = {
     "attempt_start": "1, 1, now(), now()",
     "job_error": "1, 1, 1, now(), now()",
+    "job_retention": "1, '1 hour', now()",
+    "dead_purge": "1, 0, 1, now()",
     "run_limit": "1, 0, '1 hour', null, now()",
     "suspect": "1, 1, 1, now()",
 }

@@ -7,6 +7,8 @@ import psycopg
 import pytest
 
 from harness.races.interleaving import CLOCK
+from pgq_sql.tasks import Tasks
+from support.cli import pgq
 from support.servers import wait_until
 from support.sql import scalar
 
@@ -221,3 +223,19 @@ def test_every_producer_stores_the_option(q, client):
     stored = [client.get_keep_dead(job) for (job,) in q.execute("select id from job order by id")]
     assert stored == [*hours, timedelta.max]
     assert client.get_keep_dead(client.enqueue("q").job_id) is None
+
+
+def test_an_outbox_a_task_and_the_command_store_the_option(q, client, database):
+    @Tasks(client).task(queue="q", name="task", keep_dead=timedelta(hours=1))
+    def task() -> None:
+        pass
+
+    task.enqueue()
+    task.using(keep_dead=timedelta(0)).enqueue()
+    pgq(database, "enqueue", "q", "1", "--keep-dead", "forever")
+    client.create_queue("outbox")
+    client.enqueue_outbox("outbox", "q", keep_dead=timedelta(hours=2))
+    client.deliver_outbox("q", [job.payload for job in client.claim("outbox", "w")])
+    stored = [client.get_keep_dead(job.job_id) for job in client.claim("q", "w", 10)]
+    assert stored == [timedelta(hours=1), timedelta(0), timedelta.max, timedelta(hours=2)]
+    assert "forever" in pgq(database, "job", "3").out
