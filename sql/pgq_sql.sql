@@ -6684,6 +6684,8 @@ comment on function _blocked_in_group is 'Private: returns whether a retried or 
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.
+--         If n is null, the limits have changed, and held groups are recorded too: one that was
+--         full has no postponed job until a claim meets it.
 --         A call that stops after n groups stores its position, and the next call continues there.
 --         A call that finds the position locked starts at the first group.
 create or replace function _defer_group_unparks(target queue, n bigint default null)
@@ -6763,7 +6765,8 @@ begin
   select target.id, g.key
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
-    then _free_slots(target, g.key) > 0 end;
+    then _free_slots(target, g.key) > 0 or n is null and (
+      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
 end
 $$;
 
@@ -6807,7 +6810,8 @@ comment on function _excess_slot_holders is 'Private: returns the slot holders b
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
---         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
+--         allows, and a group with unlimited slots has at most 250 unparked jobs, which each
+--         call counts.
 --         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
 --         That happens when _hold_group parks a retried job after it has postponed a later one.
 create or replace function _free_slots(target queue, group_key text)
@@ -6831,7 +6835,7 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 1000 else limits.slots - (
+  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id
@@ -7233,7 +7237,9 @@ begin
       changed := _hold_group(target, backlog_key, n) or changed;
       continue;
     end if;
-    holders := _slot_holders(target.id, backlog_key, clock);
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
     excess := '{}';
     if cardinality(holders) > slots and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
@@ -7248,7 +7254,7 @@ begin
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
     if found then
-      excess := holders;
+      excess := _slot_holders(target.id, backlog_key, clock);
     else
       if cardinality(holders) < slots then
         free := free || _slot_item(target.id, backlog_key);
@@ -7628,9 +7634,9 @@ comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
--- Notes:  The recursive query reads one entry of job_line per group, whatever its backlog. It reads
---         backward because the entries of a group's finished jobs precede those of its live jobs.
---         If that entry or a slot holder is due, the group needs no closer examination.
+-- Notes:  The recursive queries read one entry per group of job_line and of job_place, whatever its
+--         backlog. They read backward because the entries of a group's finished jobs precede those
+--         of its live jobs. Adding 0 to lane_id keeps the planner from using job_claim.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -7660,35 +7666,58 @@ as $$
       limit 1
     ) x
     where l.idx < n
+  ), holding (key, idx) as (
+    select bound collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from holding l
+    cross join lateral (
+      select h.group_key
+      from job h
+      where _queue_of(h.lane_id) = _groups_below.queue_id
+        and h.group_key < l.key
+        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+      order by h.group_key desc
+      limit 1
+    ) x
+    where l.idx < n
   )
   select g.key,
-    (g.occupied = 0 or g.occupied < coalesce((
-      select s.group_limit from group_setting s
-      where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots))
-    and (g.due or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    (not g.holds or (
+      select own.slots = unlimited() or not exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at >= tail
+          and (h.lease_until is not null or h.run_at > clock)
+        offset own.slots - 1)
+      from coalesce((
+        select s.group_limit from group_setting s
+        where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    and (g.due
+      or g.holds and exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at between tail and clock
+          and h.lease_until is null
+          and h.lane_id + 0 = lane
+        offset 0)
+      or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, max(u.occupied) as occupied
+    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
     from (
-      select l.key, l.due, 0 as occupied from line l where l.idx > 0
+      select l.key, l.due, false as holds from line l where l.idx > 0
       union all
-      (
-        select h.group_key,
-          bool_or(h.lease_until is null and h.run_at <= clock and h.lane_id = lane),
-          count(*) filter (where h.lease_until is not null or h.run_at > clock)
-        from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key < bound collate "C"
-          and h.group_key >= coalesce((select l.key from line l where l.idx = n), '')
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-        group by h.group_key
-        order by h.group_key desc
-        limit n
-      )
+      select l.key, false, true from holding l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc
@@ -25530,7 +25559,7 @@ declare
   clock timestamptz := _now();
   can_start boolean := false;
 begin
-  if exists (
+  if target.group_limit < unlimited() and exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
         and h.group_key = key
@@ -25568,6 +25597,7 @@ comment on function _group_can_start is 'Private: returns whether a claim could 
 -- Locks:  none. The caller holds the group locks.
 -- Raises: nothing.
 -- Notes:  If n does not divide evenly, the remainder goes to random groups.
+--         It reads equal shares first, and larger ones only if some groups have too few jobs.
 create or replace function _interleave_groups(
   target queue,
   groups text[],
@@ -25582,19 +25612,27 @@ set search_path from current
 set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
+declare
+  share integer := greatest(n - 1, 0) / greatest(cardinality(groups), 1) + 1;
+  candidates tid[];
 begin
   if target.group_limit = 1 then
     return _first_in_groups(target, groups, tail, clock);
   elsif cardinality(groups) = n then
     return _next_in_groups(target, groups, array_fill(1, array[n]), tail, clock, null);
   end if;
-  return array(
-    select u.ctid
-    from unnest(groups) g (key)
-    cross join unnest(_next_in_groups(target, array[g.key], array[n], tail, clock, null))
-      with ordinality u (ctid, idx)
-    order by u.idx, random()
-    limit n);
+  loop
+    candidates := array(
+      select u.ctid
+      from unnest(groups) g (key)
+      cross join unnest(_next_in_groups(target, array[g.key], array[share], tail, clock, null))
+        with ordinality u (ctid, idx)
+      order by u.idx, random()
+      limit n);
+    exit when cardinality(candidates) not between share and n - 1;
+    share := 4 * share;
+  end loop;
+  return candidates;
 end
 $$;
 
@@ -25670,8 +25708,8 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         towards the share, so that later jobs cannot use up the rate of their group.
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
---         A group with unlimited slots can have many holders that are not due, which are
---         not read.
+--         A group with unlimited slots can have many holders. Only those that have been due
+--         longest are read: 250 more than the group may return.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -25697,13 +25735,19 @@ declare
       select array_agg(holder.ctid) filter (where holder.waits) as waiting,
         target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
       from (
-        select j.ctid, j.lease_until is null as waits, 1 as slots
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_holds_slot()
-          and j.run_at >= tail
-          and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+        (
+          select j.ctid, j.lease_until is null as waits, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + 250::bigint end
+        )
         union all
         select null, false, target.group_limit
         from dead_job d
@@ -25928,6 +25972,7 @@ declare
   front record;
   rotating boolean;
   wanted integer;
+  share integer;
   groups text[];
   locked text[] := array[]::text[];
   within record;
@@ -25992,9 +26037,15 @@ begin
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
       if limited then
-        within := _next_within_limits(
-          target, groups, array_fill(wanted, array[coalesce(cardinality(groups), 0)]),
-          _queue_tail(target.id, clock), _now());
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
         candidates := candidates || within.candidates[:wanted];
         states := states || within.states;
       else

@@ -2052,7 +2052,8 @@ begin
   select target.id, g.key
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
-    then _free_slots(target, g.key) > 0 end;
+    then _free_slots(target, g.key) > 0 or n is null and (
+      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
 end
 $$;
 
@@ -3736,7 +3737,7 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 1000 else limits.slots - (
+  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id
@@ -3830,7 +3831,7 @@ declare
   clock timestamptz := _now();
   can_start boolean := false;
 begin
-  if exists (
+  if target.group_limit < unlimited() and exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
         and h.group_key = key
@@ -4012,35 +4013,58 @@ as $$
       limit 1
     ) x
     where l.idx < n
+  ), holding (key, idx) as (
+    select bound collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from holding l
+    cross join lateral (
+      select h.group_key
+      from job h
+      where _queue_of(h.lane_id) = _groups_below.queue_id
+        and h.group_key < l.key
+        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+      order by h.group_key desc
+      limit 1
+    ) x
+    where l.idx < n
   )
   select g.key,
-    (g.occupied = 0 or g.occupied < coalesce((
-      select s.group_limit from group_setting s
-      where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots))
-    and (g.due or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    (not g.holds or (
+      select own.slots = unlimited() or not exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at >= tail
+          and (h.lease_until is not null or h.run_at > clock)
+        offset own.slots - 1)
+      from coalesce((
+        select s.group_limit from group_setting s
+        where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    and (g.due
+      or g.holds and exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at between tail and clock
+          and h.lease_until is null
+          and h.lane_id + 0 = lane
+        offset 0)
+      or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, max(u.occupied) as occupied
+    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
     from (
-      select l.key, l.due, 0 as occupied from line l where l.idx > 0
+      select l.key, l.due, false as holds from line l where l.idx > 0
       union all
-      (
-        select h.group_key,
-          bool_or(h.lease_until is null and h.run_at <= clock and h.lane_id = lane),
-          count(*) filter (where h.lease_until is not null or h.run_at > clock)
-        from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key < bound collate "C"
-          and h.group_key >= coalesce((select l.key from line l where l.idx = n), '')
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-        group by h.group_key
-        order by h.group_key desc
-        limit n
-      )
+      select l.key, false, true from holding l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc
@@ -5101,6 +5125,44 @@ $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
 
+create or replace function _interleave_groups(
+  target queue,
+  groups text[],
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+  share integer := greatest(n - 1, 0) / greatest(cardinality(groups), 1) + 1;
+  candidates tid[];
+begin
+  if target.group_limit = 1 then
+    return _first_in_groups(target, groups, tail, clock);
+  elsif cardinality(groups) = n then
+    return _next_in_groups(target, groups, array_fill(1, array[n]), tail, clock, null);
+  end if;
+  loop
+    candidates := array(
+      select u.ctid
+      from unnest(groups) g (key)
+      cross join unnest(_next_in_groups(target, array[g.key], array[share], tail, clock, null))
+        with ordinality u (ctid, idx)
+      order by u.idx, random()
+      limit n);
+    exit when cardinality(candidates) not between share and n - 1;
+    share := 4 * share;
+  end loop;
+  return candidates;
+end
+$$;
+
 create or replace function _is_dead_letter(payload jsonb)
 returns boolean
 language sql
@@ -6034,13 +6096,19 @@ declare
       select array_agg(holder.ctid) filter (where holder.waits) as waiting,
         target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
       from (
-        select j.ctid, j.lease_until is null as waits, 1 as slots
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_holds_slot()
-          and j.run_at >= tail
-          and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+        (
+          select j.ctid, j.lease_until is null as waits, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + 250::bigint end
+        )
         union all
         select null, false, target.group_limit
         from dead_job d
@@ -6579,7 +6647,9 @@ begin
       changed := _hold_group(target, backlog_key, n) or changed;
       continue;
     end if;
-    holders := _slot_holders(target.id, backlog_key, clock);
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
     excess := '{}';
     if cardinality(holders) > slots and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
@@ -6594,7 +6664,7 @@ begin
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
     if found then
-      excess := holders;
+      excess := _slot_holders(target.id, backlog_key, clock);
     else
       if cardinality(holders) < slots then
         free := free || _slot_item(target.id, backlog_key);
@@ -8035,6 +8105,7 @@ declare
   front record;
   rotating boolean;
   wanted integer;
+  share integer;
   groups text[];
   locked text[] := array[]::text[];
   within record;
@@ -8099,9 +8170,15 @@ begin
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
       if limited then
-        within := _next_within_limits(
-          target, groups, array_fill(wanted, array[coalesce(cardinality(groups), 0)]),
-          _queue_tail(target.id, clock), _now());
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
         candidates := candidates || within.candidates[:wanted];
         states := states || within.states;
       else

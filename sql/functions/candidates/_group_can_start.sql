@@ -19,7 +19,7 @@ declare
   clock timestamptz := _now();
   can_start boolean := false;
 begin
-  if exists (
+  if target.group_limit < unlimited() and exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
         and h.group_key = key

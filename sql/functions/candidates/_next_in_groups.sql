@@ -13,8 +13,8 @@
 --         towards the share, so that later jobs cannot use up the rate of their group.
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
---         A group with unlimited slots can have many holders that are not due, which are
---         not read.
+--         A group with unlimited slots can have many holders. Only those that have been due
+--         longest are read: 250 more than the group may return.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -40,13 +40,19 @@ declare
       select array_agg(holder.ctid) filter (where holder.waits) as waiting,
         target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
       from (
-        select j.ctid, j.lease_until is null as waits, 1 as slots
-        from job j
-        where _queue_of(j.lane_id) = target.id
-          and j.group_key = g.key
-          and j.turn = _turn_holds_slot()
-          and j.run_at >= tail
-          and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+        (
+          select j.ctid, j.lease_until is null as waits, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + 250::bigint end
+        )
         union all
         select null, false, target.group_limit
         from dead_job d

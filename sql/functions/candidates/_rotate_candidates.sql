@@ -33,6 +33,7 @@ declare
   front record;
   rotating boolean;
   wanted integer;
+  share integer;
   groups text[];
   locked text[] := array[]::text[];
   within record;
@@ -97,9 +98,15 @@ begin
       -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
       wanted := n - cardinality(candidates);
       if limited then
-        within := _next_within_limits(
-          target, groups, array_fill(wanted, array[coalesce(cardinality(groups), 0)]),
-          _queue_tail(target.id, clock), _now());
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
         candidates := candidates || within.candidates[:wanted];
         states := states || within.states;
       else

@@ -6,6 +6,8 @@
 -- Notes:  _retry_unparks processes the records. Such groups arise when alter_queue raises
 --         group_limit; sweep also checks for them as a safeguard. The recursive query skips from
 --         group to group in the index job_line.
+--         If n is null, the limits have changed, and held groups are recorded too: one that was
+--         full has no postponed job until a claim meets it.
 --         A call that stops after n groups stores its position, and the next call continues there.
 --         A call that finds the position locked starts at the first group.
 create or replace function _defer_group_unparks(target queue, n bigint default null)
@@ -85,6 +87,7 @@ begin
   select target.id, g.key
   from unnest(keys) g (key)
   where case when (select * from _has_parked_jobs(target.id, g.key))
-    then _free_slots(target, g.key) > 0 end;
+    then _free_slots(target, g.key) > 0 or n is null and (
+      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
 end
 $$;

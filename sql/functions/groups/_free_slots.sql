@@ -4,7 +4,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
---         allows, and a group with unlimited slots has at most 1,000 unparked jobs.
+--         allows, and a group with unlimited slots has at most 250 unparked jobs, which each
+--         call counts.
 --         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
 --         That happens when _hold_group parks a retried job after it has postponed a later one.
 create or replace function _free_slots(target queue, group_key text)
@@ -28,7 +29,7 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 1000 else limits.slots - (
+  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
     select count(*)
     from job j
     where _queue_of(j.lane_id) = target.id

@@ -3,9 +3,9 @@
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
--- Notes:  The recursive query reads one entry of job_line per group, whatever its backlog. It reads
---         backward because the entries of a group's finished jobs precede those of its live jobs.
---         If that entry or a slot holder is due, the group needs no closer examination.
+-- Notes:  The recursive queries read one entry per group of job_line and of job_place, whatever its
+--         backlog. They read backward because the entries of a group's finished jobs precede those
+--         of its live jobs. Adding 0 to lane_id keeps the planner from using job_claim.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -35,35 +35,58 @@ as $$
       limit 1
     ) x
     where l.idx < n
+  ), holding (key, idx) as (
+    select bound collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from holding l
+    cross join lateral (
+      select h.group_key
+      from job h
+      where _queue_of(h.lane_id) = _groups_below.queue_id
+        and h.group_key < l.key
+        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+      order by h.group_key desc
+      limit 1
+    ) x
+    where l.idx < n
   )
   select g.key,
-    (g.occupied = 0 or g.occupied < coalesce((
-      select s.group_limit from group_setting s
-      where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots))
-    and (g.due or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    (not g.holds or (
+      select own.slots = unlimited() or not exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at >= tail
+          and (h.lease_until is not null or h.run_at > clock)
+        offset own.slots - 1)
+      from coalesce((
+        select s.group_limit from group_setting s
+        where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    and (g.due
+      or g.holds and exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at between tail and clock
+          and h.lease_until is null
+          and h.lane_id + 0 = lane
+        offset 0)
+      or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, max(u.occupied) as occupied
+    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
     from (
-      select l.key, l.due, 0 as occupied from line l where l.idx > 0
+      select l.key, l.due, false as holds from line l where l.idx > 0
       union all
-      (
-        select h.group_key,
-          bool_or(h.lease_until is null and h.run_at <= clock and h.lane_id = lane),
-          count(*) filter (where h.lease_until is not null or h.run_at > clock)
-        from job h
-        where _queue_of(h.lane_id) = _groups_below.queue_id
-          and h.group_key < bound collate "C"
-          and h.group_key >= coalesce((select l.key from line l where l.idx = n), '')
-          and h.turn = _turn_holds_slot()
-          and h.run_at >= tail
-        group by h.group_key
-        order by h.group_key desc
-        limit n
-      )
+      select l.key, false, true from holding l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc

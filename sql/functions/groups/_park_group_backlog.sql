@@ -58,7 +58,9 @@ begin
       changed := _hold_group(target, backlog_key, n) or changed;
       continue;
     end if;
-    holders := _slot_holders(target.id, backlog_key, clock);
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
     excess := '{}';
     if cardinality(holders) > slots and locks_left > 0
       and _excess_slot_holders(holders, slots) <> '{}'
@@ -73,7 +75,7 @@ begin
     where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
     for share skip locked;
     if found then
-      excess := holders;
+      excess := _slot_holders(target.id, backlog_key, clock);
     else
       if cardinality(holders) < slots then
         free := free || _slot_item(target.id, backlog_key);

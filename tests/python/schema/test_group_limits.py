@@ -252,3 +252,50 @@ def test_sweeps_delete_outdated_rows(q):
         """select (select count(*) from group_throttle), (select count(*) from postponed_job),
             array(select group_key from group_setting)"""
     ).fetchone() == (0, 0, ["c"])
+
+
+def test_slots_added_to_the_queue_during_a_pause_are_used_after_it(q):
+    jobs = add(q, "a", 3)
+    ((job_id, token, _),) = claim(q)
+    q.execute("select retry(%s, %s, 'later', '1 day')", (job_id, token))
+    assert claim(q) == []
+    q.execute("select pause_group('q', 'a', duration => '1 min')")
+    alter(q, 3)
+    q.execute("select sweep()")
+    assert claim(q) == []
+    wait(q, "1 min")
+    assert drain(q) == jobs[1:]
+
+
+def entries_read(conn, n):
+    """Returns the jobs of one claim, and how many entries of the group indexes it read."""
+    entries = """select pg_stat_get_xact_tuples_returned('job_line'::regclass)
+        + pg_stat_get_xact_tuples_returned('job_place'::regclass)"""
+    with conn.transaction():
+        before = scalar(conn, entries)
+        return claim(conn, n), scalar(conn, entries) - before
+
+
+@pytest.mark.parametrize("delay", ["0", "1 hour"])
+def test_a_claim_does_not_read_all_retries_of_an_unlimited_group(q, delay):
+    alter(q, UNLIMITED)
+    add(q, "a", 1500)
+    q.execute("select retry(job_id, token, delay => %s) from claim('q', 'w', 1500)", (delay,))
+    add(q, "a")
+    # The first claim marks the entries of old row versions as dead.
+    assert len(claim(q, 1)) == 1
+    add(q, "a")
+    jobs, entries = entries_read(q, 1)
+    assert len(jobs) == 1
+    assert entries < 500
+
+
+@pytest.mark.parametrize("rate", [None, 1000])
+def test_a_claim_reads_few_jobs_of_each_unlimited_group(q, rate):
+    alter(q, UNLIMITED, **({"group_rate_limit": rate} if rate else {}))
+    add(q, "small")
+    for group in range(30):
+        add(q, f"g{group}", 80)
+    jobs, entries = entries_read(q, 62)
+    assert len(jobs) == 62
+    assert entries < 1000
