@@ -597,7 +597,8 @@ set jit = off
 as $$
 begin
   if (select * from _has_group_limits(queue_id)) then
-    select coalesce(sum(least(r.ready, bound)), 0), clock - min(r.oldest) into backlog, oldest_ready
+    select coalesce(sum(least(r.ready, bound)), 0)::bigint, clock - min(r.oldest)
+    into backlog, oldest_ready
     from queue q
     cross join (
       select distinct i.id from lane i
@@ -7151,9 +7152,9 @@ as $$
 declare
   tail constant timestamptz := (select m.tail from _watermark(lane) m where m.tail <= clock);
 begin
-  select coalesce(sum(g.jobs) filter (where l.held_until is null), 0),
+  select coalesce(sum(g.jobs) filter (where l.held_until is null), 0)::bigint,
     min(g.since) filter (where l.held_until is null),
-    coalesce(sum(g.jobs) filter (where l.held_until is not null), 0)
+    coalesce(sum(g.jobs) filter (where l.held_until is not null), 0)::bigint
   into ready, oldest, held
   from (
     select x.group_key, count(*) as jobs, min(x.since) as since
@@ -13021,7 +13022,7 @@ declare
   tail timestamptz;
   counts record;
   due record;
-  postponed bigint := 0;
+  postponed bigint := 0::bigint;
   oldest timestamptz;
   stats queue_state;
 begin

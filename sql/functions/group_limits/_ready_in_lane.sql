@@ -24,9 +24,9 @@ as $$
 declare
   tail constant timestamptz := (select m.tail from _watermark(lane) m where m.tail <= clock);
 begin
-  select coalesce(sum(g.jobs) filter (where l.held_until is null), 0),
+  select coalesce(sum(g.jobs) filter (where l.held_until is null), 0)::bigint,
     min(g.since) filter (where l.held_until is null),
-    coalesce(sum(g.jobs) filter (where l.held_until is not null), 0)
+    coalesce(sum(g.jobs) filter (where l.held_until is not null), 0)::bigint
   into ready, oldest, held
   from (
     select x.group_key, count(*) as jobs, min(x.since) as since

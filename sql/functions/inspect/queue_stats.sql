@@ -27,7 +27,7 @@ declare
   tail timestamptz;
   counts record;
   due record;
-  postponed bigint := 0;
+  postponed bigint := 0::bigint;
   oldest timestamptz;
   stats queue_state;
 begin

@@ -21,7 +21,8 @@ set jit = off
 as $$
 begin
   if (select * from _has_group_limits(queue_id)) then
-    select coalesce(sum(least(r.ready, bound)), 0), clock - min(r.oldest) into backlog, oldest_ready
+    select coalesce(sum(least(r.ready, bound)), 0)::bigint, clock - min(r.oldest)
+    into backlog, oldest_ready
     from queue q
     cross join (
       select distinct i.id from lane i
