@@ -1442,7 +1442,9 @@ create table group_throttle (
   autovacuum_vacuum_threshold = 5000
 );
 
-create index group_throttle_sweep on group_throttle (counted_until);
+-- The predicate is always true. It keeps the lookup of one group from using this index.
+create index group_throttle_sweep on group_throttle (counted_until)
+where isfinite(counted_until);
 
 comment on table group_throttle is 'Usage of the rates of groups. Written by _apply_group_limits.';
 comment on column group_throttle.queue_id is 'Id of the queue.';
@@ -1467,7 +1469,8 @@ create table postponed_job (
   primary key (queue_id, group_key, run_at, job_id)
 );
 
-create index postponed_job_sweep on postponed_job (run_at);
+-- The predicate is always true. It keeps the lookup of one group from using this index.
+create index postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
 comment on table postponed_job is 'Jobs that wait for the end of a pause or for a group''s rate.';
 comment on column postponed_job.queue_id is 'Id of the queue.';
@@ -1974,8 +1977,8 @@ security definer
 return 1000000000;
 
 comment on function unlimited is
-  'Returns 1000000000, which stands for no limit in group_limit and in the rate_limit of '
-  'set_group_limits.';
+  'Returns 1000000000, which stands for no limit in group_limit, group_rate_limit and the '
+  'rate_limit of set_group_limits.';
 
 -- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
@@ -9791,12 +9794,14 @@ declare
 begin
   delete from group_throttle d where d.ctid = any (array(
     select x.ctid from group_throttle x
-    where x.counted_until between since and until
+    where x.counted_until between since and until and isfinite(x.counted_until)
+    order by x.counted_until
     limit n for update skip locked));
   get diagnostics throttles = row_count;
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
-    where x.run_at between since and until
+    where x.run_at between since and until and isfinite(x.run_at)
+    order by x.run_at
     limit n for update skip locked));
   get diagnostics postponed = row_count;
   delete from group_setting d where d.ctid = any (array(
@@ -15957,10 +15962,11 @@ begin
   if options ? 'group_rate_interval' then
     perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
   end if;
-  if options['group_rate_limit'] <> 'null'
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
     and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
   then
-    raise exception 'group_rate_limit is % but must be an integer from 1 to 1000000',
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
   if options['max_backlog'] <> 'null'
@@ -16257,6 +16263,7 @@ comment on function _reset_queue_settings is 'Private: restores the named settin
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
 -- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
+--         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
 language plpgsql
@@ -16269,6 +16276,9 @@ declare
 begin
   if options ->> 'max_run_time' is not null then
     perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  end if;
+  if options['group_rate_limit'] = to_jsonb(unlimited()) then
+    options['group_rate_limit'] := 'null';
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id
@@ -20454,7 +20464,7 @@ as $$
     ('group_throttle_pkey', 'group_throttle', 'primary',
       '(queue_id, group_key, counted_until)'),
     ('group_throttle_sweep', 'group_throttle', 'plain',
-      '(counted_until)'),
+      '(counted_until) where isfinite(counted_until)'),
     ('import_id_old', 'import_id', 'plain',
       '(old_id, kind)'),
     ('import_line_type', 'import_line', 'plain',
@@ -20501,7 +20511,7 @@ as $$
     ('postponed_job_pkey', 'postponed_job', 'primary',
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
-      '(run_at)'),
+      '(run_at) where isfinite(run_at)'),
     ('queue_pkey', 'queue', 'primary',
       '(version)'),
     ('queue_name', 'queue', 'unique',

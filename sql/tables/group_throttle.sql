@@ -15,7 +15,9 @@ create table group_throttle (
   autovacuum_vacuum_threshold = 5000
 );
 
-create index group_throttle_sweep on group_throttle (counted_until);
+-- The predicate is always true. It keeps the lookup of one group from using this index.
+create index group_throttle_sweep on group_throttle (counted_until)
+where isfinite(counted_until);
 
 comment on table group_throttle is 'Usage of the rates of groups. Written by _apply_group_limits.';
 comment on column group_throttle.queue_id is 'Id of the queue.';

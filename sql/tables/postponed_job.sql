@@ -12,7 +12,8 @@ create table postponed_job (
   primary key (queue_id, group_key, run_at, job_id)
 );
 
-create index postponed_job_sweep on postponed_job (run_at);
+-- The predicate is always true. It keeps the lookup of one group from using this index.
+create index postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
 comment on table postponed_job is 'Jobs that wait for the end of a pause or for a group''s rate.';
 comment on column postponed_job.queue_id is 'Id of the queue.';

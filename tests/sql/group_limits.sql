@@ -120,7 +120,7 @@ select alike(
   format('22023 %%%s%%%s%%', name, range), format('%s: %s = %s', call, name, value))
 from (values ($$create_queue('new'$$), ($$alter_queue('q'$$)) f (call),
   (values
-    ('group_rate_limit', array['0', '-1', '1.5', '1000001', '1000000000', '"5"', 'true', '[]'],
+    ('group_rate_limit', array['0', '-1', '1.5', '1000001', '999999999', '"5"', 'true', '[]'],
       '1 to 1000000'),
     ('group_rate_interval', array['"0 s"', '"999 us"'], 'at least 1 ms'),
     ('group_rate_interval', array['"-1 s"', '"300 years"'], '9007199254740 ms'),
@@ -133,7 +133,9 @@ from (values ($$create_queue('new'$$), ($$alter_queue('q'$$)) f (call),
 select is(alter_queue('q', group_limit => unlimited()), true, 'a queue with unlimited slots');
 select is(alter_queue('q', options => '{"group_rate_limit": 5}'), true, 'a rate for each group');
 select is(alter_queue('q', options => '{"group_rate_limit": 5}'), false, 'the same rate');
-select is(alter_queue('q', reset => '{group_rate_limit}'), true, 'the rate is removed');
+select alter_queue('q', options => jsonb_build_object('group_rate_limit', unlimited()));
+select is_empty(
+  $$select from queue_options where name = 'group_rate_limit'$$, 'unlimited() removes the rate');
 
 -- Policies that run one job of a key at a time.
 select create_queue(p, policy => p) from unnest('{short,singleton,stately,exclusive}'::text[]) p;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select no_plan();
+select plan(44);
 
 create function pg_temp.move(payload text, delay interval) returns text language sql as $$
   select reschedule(pg_temp.id(payload), _now() + delay)

@@ -45,7 +45,12 @@ select retry(job_id, token, 'once more') from claim('q', 'w');
 select cancel(job_id) from enqueue('q');
 select enqueue('q', '"later"', delay => '1 day', dedup_key => 'k');
 select enqueue('q', '"one"', group_key => 'g'), enqueue('q', '"two"', group_key => 'g');
-select pause_group('q', 'idle'), set_group_limits('q', 'g', rate_limit => 1000);
+do $$
+begin
+  if schema_version() >= '0003' then
+    perform pause_group('q', 'idle'), set_group_limits('q', 'g', rate_limit => 1000);
+  end if;
+end $$;
 select enqueue('limited', '"a"'), enqueue('limited', '"b"');
 select enqueue_tree('{"queue": "q", "payload": "parent", "children": [{"payload": "child"}]}');
 """

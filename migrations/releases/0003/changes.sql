@@ -1369,10 +1369,11 @@ begin
   if options ? 'group_rate_interval' then
     perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
   end if;
-  if options['group_rate_limit'] <> 'null'
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
     and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
   then
-    raise exception 'group_rate_limit is % but must be an integer from 1 to 1000000',
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
   if options['max_backlog'] <> 'null'
@@ -2746,7 +2747,7 @@ as $$
     ('group_throttle_pkey', 'group_throttle', 'primary',
       '(queue_id, group_key, counted_until)'),
     ('group_throttle_sweep', 'group_throttle', 'plain',
-      '(counted_until)'),
+      '(counted_until) where isfinite(counted_until)'),
     ('import_id_old', 'import_id', 'plain',
       '(old_id, kind)'),
     ('import_line_type', 'import_line', 'plain',
@@ -2793,7 +2794,7 @@ as $$
     ('postponed_job_pkey', 'postponed_job', 'primary',
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
-      '(run_at)'),
+      '(run_at) where isfinite(run_at)'),
     ('queue_pkey', 'queue', 'primary',
       '(version)'),
     ('queue_name', 'queue', 'unique',
@@ -9023,6 +9024,9 @@ begin
   if options ->> 'max_run_time' is not null then
     perform _flag_queue_side_rows(_set_queue_options.queue_id);
   end if;
+  if options['group_rate_limit'] = to_jsonb(unlimited()) then
+    options['group_rate_limit'] := 'null';
+  end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id
     and coalesce(options -> o.name = 'null', o.name = any (reset));
@@ -9883,12 +9887,14 @@ declare
 begin
   delete from group_throttle d where d.ctid = any (array(
     select x.ctid from group_throttle x
-    where x.counted_until between since and until
+    where x.counted_until between since and until and isfinite(x.counted_until)
+    order by x.counted_until
     limit n for update skip locked));
   get diagnostics throttles = row_count;
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
-    where x.run_at between since and until
+    where x.run_at between since and until and isfinite(x.run_at)
+    order by x.run_at
     limit n for update skip locked));
   get diagnostics postponed = row_count;
   delete from group_setting d where d.ctid = any (array(
@@ -14119,8 +14125,8 @@ security definer
 return 1000000000;
 
 comment on function unlimited is
-  'Returns 1000000000, which stands for no limit in group_limit and in the rate_limit of '
-  'set_group_limits.';
+  'Returns 1000000000, which stands for no limit in group_limit, group_rate_limit and the '
+  'rate_limit of set_group_limits.';
 
 create or replace function unschedule(name text)
 returns boolean

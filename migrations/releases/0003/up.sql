@@ -114,7 +114,8 @@ create table if not exists group_throttle (
   autovacuum_vacuum_threshold = 5000
 );
 
-create index if not exists group_throttle_sweep on group_throttle (counted_until);
+create index if not exists group_throttle_sweep on group_throttle (counted_until)
+where isfinite(counted_until);
 
 create table if not exists postponed_job (
   queue_id bigint not null,
@@ -124,7 +125,7 @@ create table if not exists postponed_job (
   primary key (queue_id, group_key, run_at, job_id)
 );
 
-create index if not exists postponed_job_sweep on postponed_job (run_at);
+create index if not exists postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
 do $$
 declare

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime
+from typing import Any
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -11,6 +12,7 @@ from starlette.responses import Response
 
 from ..client._group_limits import edit_group_limits
 from . import _format
+from ._confirmation import ask
 from ._groups import find_group, named
 from ._limit_forms import Field, edits, saved, show_form
 from ._outcomes import Outcome, Result
@@ -65,10 +67,9 @@ def _result(request: Request) -> Callable[..., Result]:
     return result
 
 
-def _confirm(request: Request, group: Row, details: Row, **texts: str) -> Response:
+def _confirm(request: Request, group: Row, details: Row, **texts: Any) -> Response:
     subject = {"queue": group["queue"], "group": group["group_key"], **details}
-    values: Row = {"warning": "", "notes": [], "fields": {}, "back": _back(request), **texts}
-    return render(request, "confirm", live=False, subject=subject, **values)
+    return ask(request, subject=subject, back=_back(request), **texts)
 
 
 def ask_pause(request: Request) -> Response:

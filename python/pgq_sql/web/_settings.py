@@ -8,7 +8,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._options import UNLIMITED
 from ._limit_forms import Field, edits, saved, show_form
 from ._outcomes import Outcome, Result
 from ._queries import client_of, has_release, queue_settings, select
@@ -83,8 +82,6 @@ def ask_limits(request: Request) -> Response:
 def limits(request: Request) -> Result:
     """Change the limits that the user edited."""
     name, edited = request.query_params.get("name", ""), edits(request, _fields(request))
-    if edited.get("group_rate_limit") == UNLIMITED:
-        edited["group_rate_limit"] = None  # a queue without this option has no limit
     values = {key: edited.get(key) for key in _LIMITS}
     values["reset"] = [key for key, value in edited.items() if value is None]
     values["options"] = json.dumps(

@@ -21,10 +21,11 @@ begin
   if options ? 'group_rate_interval' then
     perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
   end if;
-  if options['group_rate_limit'] <> 'null'
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
     and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
   then
-    raise exception 'group_rate_limit is % but must be an integer from 1 to 1000000',
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
       left(options['group_rate_limit']::text, 50) using errcode = '22023';
   end if;
   if options['max_backlog'] <> 'null'

@@ -3,6 +3,7 @@
 -- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
 -- Raises: nothing.
 -- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
+--         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
 create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
 returns boolean
 language plpgsql
@@ -15,6 +16,9 @@ declare
 begin
   if options ->> 'max_run_time' is not null then
     perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  end if;
+  if options['group_rate_limit'] = to_jsonb(unlimited()) then
+    options['group_rate_limit'] := 'null';
   end if;
   delete from queue_option o
   where o.queue_id = _set_queue_options.queue_id

@@ -30,12 +30,14 @@ declare
 begin
   delete from group_throttle d where d.ctid = any (array(
     select x.ctid from group_throttle x
-    where x.counted_until between since and until
+    where x.counted_until between since and until and isfinite(x.counted_until)
+    order by x.counted_until
     limit n for update skip locked));
   get diagnostics throttles = row_count;
   delete from postponed_job d where d.ctid = any (array(
     select x.ctid from postponed_job x
-    where x.run_at between since and until
+    where x.run_at between since and until and isfinite(x.run_at)
+    order by x.run_at
     limit n for update skip locked));
   get diagnostics postponed = row_count;
   delete from group_setting d where d.ctid = any (array(

@@ -11,5 +11,5 @@ security definer
 return 1000000000;
 
 comment on function unlimited is
-  'Returns 1000000000, which stands for no limit in group_limit and in the rate_limit of '
-  'set_group_limits.';
+  'Returns 1000000000, which stands for no limit in group_limit, group_rate_limit and the '
+  'rate_limit of set_group_limits.';

@@ -99,6 +99,8 @@ def test_a_running_reindex_and_other_tables_are_left_alone(database, conn, conne
 
 def test_dead_rows_and_bloat(conn):
     conn.execute("insert into passed_over select g, null, g from generate_series(1, 350000) g")
+    # Inserts that are reported after the analyze would count twice.
+    conn.execute("select pg_stat_force_next_flush()")
     conn.execute("analyze passed_over")
     assert findings(conn) == [], "a large index is not bloated"
     conn.execute("delete from passed_over")

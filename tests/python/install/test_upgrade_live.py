@@ -52,7 +52,7 @@ create function public.pause() returns trigger language plpgsql
 create trigger pause before insert on dedup execute function public.pause();
 create trigger pause before insert on link execute function public.pause();
 create trigger pause before insert on lane execute function public.pause();
-create trigger pause before delete on dead_job execute function public.pause();
+create trigger pause before delete on passed_over execute function public.pause();
 """
 PAUSE = "select pg_advisory_xact_lock('{}'::regclass::bigint)"
 
@@ -267,11 +267,11 @@ PAUSED = {
         PAUSE.format("dedup"),
         0,
     ),
-    # A session's first claim from a queue runs maintenance, which deletes from dead_job.
-    "claim": ("select count(*) = 1 from claim('unused', 'w')", PAUSE.format("dead_job"), 0),
+    # A session's first claim from a queue runs maintenance, which deletes from passed_over.
+    "claim": ("select count(*) = 1 from claim('unused', 'w')", PAUSE.format("passed_over"), 0),
     "ack before delete": (ACK, "select require_lease(2, 1)", 1),
     "create_queue before insert": (CALLS["create_queue"], PAUSE.format("lane"), 0),
-    "sweep": (CALLS["sweep"], PAUSE.format("dead_job"), 0),
+    "sweep": (CALLS["sweep"], PAUSE.format("passed_over"), 0),
 }
 # These wait for a lock of the upgrade from 0001.
 BLOCKED = {

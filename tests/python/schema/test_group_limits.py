@@ -299,3 +299,22 @@ def test_a_claim_reads_few_jobs_of_each_unlimited_group(q, rate):
     jobs, entries = entries_read(q, 62)
     assert len(jobs) == 62
     assert entries < 1000
+
+
+@pytest.mark.parametrize("analyzed", [False, True])
+def test_a_claim_reads_only_the_starts_of_its_groups(q, analyzed):
+    alter(q, group_rate_limit=1000, group_rate_interval="1 hour")
+    add(q, "first", 2)
+    claim(q, 1)
+    if analyzed:
+        q.execute("analyze group_throttle")
+    for group in range(200):
+        add(q, f"g{group}")
+    drain(q)
+    add(q, "new")
+    entries = """select sum(pg_stat_get_xact_tuples_returned(indexrelid))
+        from pg_index where indrelid = 'group_throttle'::regclass"""
+    with q.transaction():
+        before = scalar(q, entries)
+        assert len(claim(q, 1)) == 1
+        assert scalar(q, entries) - before < 10

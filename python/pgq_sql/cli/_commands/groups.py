@@ -63,7 +63,7 @@ def _list(client: Client, queue: str | None) -> Result:
         (
             *(one.queue, one.group_key, format_limit(one.group_limit)),
             *(format_limit(one.rate_limit), one.rate_interval),
-            (one.paused_until or "resumed") if one.paused else None,
+            (one.paused_until or "no end") if one.paused else None,
         )
         for one in found
     )

@@ -7,7 +7,6 @@ from typing import Annotated, Any
 import typer
 
 from ..._db._statements import LONGEST_MS
-from ..._options import UNLIMITED
 from ..._retry_window import describe_window, format_window
 from ...client._internal import database_of
 from ...models import RetryWindow
@@ -108,8 +107,6 @@ def _arguments(**settings: object) -> dict[str, Any]:
     """Return the settings as arguments of `create_queue` or `alter_queue`."""
     names = ("group_order", "group_rate_limit", "group_rate_interval", "max_backlog")
     options = {name: settings.pop(name) for name in names if name in settings}
-    if options.get("group_rate_limit") == UNLIMITED:
-        options["group_rate_limit"] = None  # a queue without this option has no limit
     if isinstance(interval := options.get("group_rate_interval"), timedelta):
         options["group_rate_interval"] = f"{interval.total_seconds():f} seconds"
     return {**settings, "options": options or None}
