@@ -631,6 +631,47 @@ comment on column job_error.details is 'JSON passed to settle_and_claim; null if
 comment on column job_error.sweep_at is
   'When _sweep_errors next looks for the job. Set only where number is 1.';
 
+-- job_step: the steps, waits and signals of jobs.
+--
+-- A wait is a step that names a signal, so steps and waits share their names. A wait and its signal
+-- are updated once, with their outcome. Neither claims nor acks read this table: _sweep_steps
+-- deletes the rows of a job after the job.
+create table job_step (
+  job_id bigint not null,
+  created_at timestamptz not null,
+  sweep_at timestamptz,
+  deadline timestamptz,
+  ended_at timestamptz,
+  bytes integer not null,
+  depth integer not null default 0,
+  is_signal boolean not null,
+  name text collate "C" not null,
+  signal text collate "C",
+  outcome text,
+  value jsonb,
+  primary key (job_id, depth, is_signal, name)
+);
+
+create index job_step_sweep on job_step (sweep_at) where sweep_at is not null;
+
+comment on table job_step is 'Steps, waits and signals, including those of recently deleted jobs.';
+comment on column job_step.job_id is 'Id of the job.';
+comment on column job_step.created_at is
+  'When the step was saved, the wait began or the signal came.';
+comment on column job_step.sweep_at is
+  'When _sweep_steps next looks for the job. Set on the first step and the first signal.';
+comment on column job_step.deadline is 'When the wait times out, or null for never.';
+comment on column job_step.ended_at is 'When outcome was set.';
+comment on column job_step.bytes is 'Size of value as JSON text.';
+comment on column job_step.depth is
+  '0 for the job''s own rows. A dead letter has those of its dead job at the next depth.';
+comment on column job_step.is_signal is 'Whether the row is a signal instead of a step or wait.';
+comment on column job_step.name is 'Name of the step, wait or signal.';
+comment on column job_step.signal is 'Name of the signal that ends the wait. Null for other rows.';
+comment on column job_step.outcome is
+  'signalled or timed out once a wait has ended; delivered once a wait has taken the signal.';
+comment on column job_step.value is 'Result of the step or value of the signal. Null for a wait.';
+
 -- link: one row for each child or dependency (on_id) that a job (job_id) waits for.
 --
 -- A separate table avoids another index on job, which would slow every enqueue and claim. It also
@@ -2955,6 +2996,11 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
       ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
@@ -5635,6 +5681,70 @@ end
 $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
+
+-- _sweep_steps: checks the steps of up to n jobs, deletes those whose job is no longer stored, and
+-- returns whether more may be due.
+--
+-- Locks:  the rows of job_step (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
+--         interval between the checks of a stored job grows from ten minutes to a day.
+--         A call deletes at most 20 * n rows, and the rows with sweep_at last.
+create or replace function _sweep_steps(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+  ids bigint[];
+  gone bigint[];
+  deleted bigint;
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into due, ids
+  from (
+    select s.ctid, s.job_id from job_step s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked
+  ) x;
+  if due is null then
+    return false;
+  end if;
+  gone := array(
+    select unnest(ids)
+    except
+    select j.id from job j where j.id = any (ids)
+    except
+    select d.id from dead_job d where d.id = any (ids)
+    except
+    select d.id from done_job d where d.id = any (ids) and d.keep_until > clock);
+  update job_step s
+  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  where s.ctid = any (due) and s.job_id <> all (gone);
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x
+    where x.job_id = any (gone) and x.sweep_at is null
+    limit 20::bigint * n
+    for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = 20::bigint * n then
+    return true;
+  end if;
+  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
@@ -10321,6 +10431,9 @@ begin
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -15254,6 +15367,485 @@ $$;
 comment on function unsubscribe is
   'Deletes a subscription. pattern must be exactly as it was passed to subscribe. Existing jobs '
   'are not affected. Returns false if there was no such subscription. Errors: JQ001, 22023.';
+
+-- _check_step_name: rejects a null, empty or oversized name of a step, wait or signal.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_step_name(what text, name text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not coalesce(octet_length(name) between 1 and 200, false) then
+    raise exception '% must have 1 to 200 bytes', what
+      using errcode = '22023',
+        detail = coalesce(what || ' has ' || octet_length(name) || ' bytes', what || ' is null');
+  end if;
+end
+$$;
+
+comment on function _check_step_name is 'Private: rejects a null, empty or oversized name of a step, wait or signal.';
+
+-- _insert_step: stores a step, wait or signal within the limits of its job. It returns false if the
+-- name is in use.
+--
+-- Locks:  the new row. It waits for a transaction that has inserted the same name.
+-- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows.
+-- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
+--         Concurrent transactions do not see each other's rows, and can each reach a limit.
+create or replace function _insert_step(
+  job_id bigint,
+  is_signal boolean,
+  name text,
+  value jsonb,
+  signal text default null,
+  deadline timestamptz default null
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  size constant integer := coalesce(octet_length(value::text), 0);
+  what constant text := case when is_signal then 'signal' else 'step' end;
+  stored record;
+begin
+  select count(*) as n, coalesce(sum(s.bytes), 0) as bytes, bool_or(s.name = name) as taken
+  into stored
+  from job_step s
+  where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
+  if stored.taken then
+    return false;
+  elsif size > 1048576 or stored.bytes + size > 16777216 then
+    raise exception 'the value of the % is too large', what
+      using errcode = 'JQ007',
+        detail = format(
+          'job %s: the value has %s bytes as JSON text, and its other %ss have %s',
+          job_id, size, what, stored.bytes),
+        hint = format(
+          'The limits are 1048576 bytes for one %s and 16777216 for all of a job.', what);
+  elsif stored.n >= 1000 then
+    raise exception 'the job has too many %s', what
+      using errcode = '54000',
+        detail = format('job %s', job_id),
+        hint = case when is_signal then 'The limit is 1000.'
+          else 'The limit is 1000, including waits. Continue the work in a new job.' end;
+  end if;
+  -- test point: insert step
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
+  values (
+    job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
+    value)
+  on conflict on constraint job_step_pkey do nothing;
+  return found;
+end
+$$;
+
+comment on function _insert_step is 'Private: stores a step, wait or signal within the limits of its job. It returns false if the name is in use.';
+
+-- _release_to_wait: releases a job until a deadline. It returns `waiting`, or `lost` if the lease
+-- has just expired.
+--
+-- Locks:  as release and _unpark_group_jobs. The caller has locked the job's row.
+-- Raises: nothing.
+-- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
+--         In a group with one slot the job keeps that slot, so that the group stays in order. In
+--         other groups it frees its slot, and joins the group again when it is due.
+create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
+  item loose_end;
+begin
+  if release(job_id, token, delay) <> 'released' then
+    return 'lost';
+  end if;
+  select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
+  from job j
+  cross join lateral (
+    select * from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0) q
+  cross join lateral _group_limits(q, j.group_key, clock) l
+  where j.id = job_id and j.group_key is not null and l.slots > 1;
+  if found then
+    update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+    perform _unpark_group_jobs(array[item]);
+  end if;
+  return 'waiting';
+end
+$$;
+
+comment on function _release_to_wait is 'Private: releases a job until a deadline. It returns `waiting`, or `lost` if the lease has just expired.';
+
+-- _wake_job: makes a job without a lease due now. A job that is suspended or waits for another job
+-- stays so, and is due when that ends.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
+-- Raises: nothing.
+create or replace function _wake_job(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+begin
+  select j.lane_id into lane
+  from job j where j.id = job_id and j.lease_until is null
+  for no key update;
+  if found then
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = case when j.run_at = 'infinity' then j.run_at else stamp end,
+      resume_at = case when j.resume_at <= stamp then j.resume_at
+        when j.run_at = 'infinity' then stamp end
+    where j.id = job_id and coalesce(nullif(j.run_at, 'infinity'), j.resume_at) > stamp;
+    perform _notify_if_idle(_queue_of(lane));
+  end if;
+end
+$$;
+
+comment on function _wake_job is 'Private: makes a job without a lease due now. A job that is suspended or waits for another job stays so, and is due when that ends.';
+
+-- get_steps: returns the steps, waits and signals of a job.
+--
+-- Locks:  none.
+-- Raises: 22023 if job_id is null.
+-- Notes:  The rows of a deleted job remain until a sweep, and are not returned.
+create or replace function get_steps(job_id bigint)
+returns table (
+  kind text,
+  name text,
+  outcome text,
+  value jsonb,
+  signal text,
+  deadline timestamptz,
+  created_at timestamptz,
+  ended_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_steps.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+    s.name collate "default",
+    coalesce(
+      s.outcome,
+      case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+    case when s.outcome = 'signalled' then (
+      select x.value from job_step x
+      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+      else s.value end,
+    s.signal collate "default", s.deadline, s.created_at, s.ended_at
+  from job_step s
+  where s.job_id = get_steps.job_id
+    and s.depth = 0
+    and (exists (select from job j where j.id = get_steps.job_id)
+      or exists (select from dead_job d where d.id = get_steps.job_id)
+      or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now()))
+  order by s.created_at, s.name;
+end
+$$;
+
+comment on function get_steps is
+  'Returns the steps, waits and signals of a live, dead or done job, oldest first. kind is step, '
+  'wait or signal. outcome is saved for a step; waiting, signalled or timed out for a wait; and '
+  'stored or delivered for a signal. A signalled wait has the value of its signal. signal and '
+  'deadline are set only for a wait, and ended_at once a wait has ended or a signal is delivered. '
+  'Errors: 22023.';
+
+-- save_step: stores the result of a named step under a job's lease.
+--
+-- Locks:  the job's row, as require_lease; as _insert_step.
+-- Raises: 22023 for a null job_id or token or an invalid name; JQ004 if the name is that of a wait;
+--         as _insert_step.
+-- Notes:  The lock keeps the job from being claimed again until the step is committed, so the next
+--         attempt finds it.
+create or replace function save_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  inout value jsonb default null,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  stored job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform from job j
+  -- test point: step lease check
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for key share;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    value := null;
+    return;
+  end if;
+  value := coalesce(value, 'null');
+  if _insert_step(job_id, false, name, value) then
+    outcome := 'saved';
+    return;
+  end if;
+  select * into stored from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if stored.signal is not null then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := 'existing';
+  value := stored.value;
+end
+$$;
+
+comment on function save_step is
+  'Stores value as the result of the job''s step with this name. The first write wins. Returns the '
+  'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
+  'change nothing. To make other writes happen exactly once, make them in the same transaction and '
+  'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
+  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, 54000, JQ004, JQ007.';
+
+-- signal: stores a named value for a job, and wakes the job if it waits for that name.
+--
+-- Locks:  the row of the live or dead job FOR KEY SHARE; as _insert_step and _wake_job.
+-- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
+-- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
+--         steps. The loop retries if the job moves between the tables or is replaced.
+create or replace function signal(job_id bigint, name text, value jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  live boolean;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform _apply_job_replacement(job_id);
+  loop
+    -- test point: signal lock
+    perform from job j where j.id = job_id for key share;
+    live := found;
+    exit when live;
+    perform from dead_job d where d.id = job_id for key share;
+    exit when found;
+    if not exists (
+      select from job j where j.id = job_id
+      union all
+      select from dead_job d where d.id = job_id)
+    then
+      return 'gone';
+    end if;
+  end loop;
+
+  if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
+    return 'duplicate';
+  elsif live and exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal
+      and s.signal = name collate "C" and s.outcome is null)
+  then
+    perform _wake_job(job_id);
+    return 'delivered';
+  end if;
+  return 'stored';
+end
+$$;
+
+comment on function signal is
+  'Sends a named JSON value to a live or dead job, in the caller''s transaction. Returns '
+  '''delivered'' if the job waits for this name, which makes it ready; ''stored'' if a later wait '
+  'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
+  'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
+  'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
+  'Errors: 22023, 54000, JQ007.';
+
+-- signal_by_external_id: sends a signal to the job that an external id of a queue names.
+--
+-- Locks:  as signal.
+-- Raises: JQ001 no such queue; 22023 if external_id is null; as signal.
+-- Notes:  The loop retries if the job goes to a dead-letter queue or comes back from it.
+create or replace function signal_by_external_id(
+  queue text,
+  external_id text,
+  name text,
+  value jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  queue_id constant bigint := (_find_queue(queue)).id;
+  holder bigint;
+begin
+  if external_id is null then
+    raise exception 'external_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  outcome := 'gone';
+  loop
+    holder := _external_id_holder(queue_id, external_id);
+    exit when holder is null or holder = job_id;
+    job_id := holder;
+    outcome := signal(job_id, name, value);
+    exit when outcome <> 'gone';
+  end loop;
+end
+$$;
+
+comment on function signal_by_external_id is
+  'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
+  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, 54000, JQ007.';
+
+-- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
+--
+-- Locks:  the job's row FOR UPDATE; the rows of the wait and its signal; as _release_to_wait.
+-- Raises: 22023 for a null job_id or token, an invalid name or an invalid timeout; JQ004 if the
+--         name is that of a step; 25001 above READ COMMITTED; as _insert_step.
+-- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
+--         the released job. An older snapshot would miss a signal that did not change the job.
+create or replace function wait_for(
+  job_id bigint,
+  token bigint,
+  name text,
+  timeout interval default null,
+  signal text default null,
+  out outcome text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+  clock timestamptz;
+  wait job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
+  perform _check_duration('timeout', timeout);
+  perform _require_read_committed('wait_for');
+  -- test point: wait lock
+  select j.lease_until into lease_until
+  from job j where j.id = job_id and j.token = token for update;
+  clock := _now();
+  if (lease_until > clock) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  perform _insert_step(
+    job_id, false, name, null, coalesce(signal, name), clock + _fixed_interval(timeout));
+  select * into wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if wait.signal is null then
+    raise exception 'the name of the wait belongs to a step'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := wait.outcome;
+  deadline := wait.deadline;
+
+  if outcome is null then
+    -- test point: wait take signal
+    update job_step s
+    set outcome = 'delivered', ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
+      and s.outcome is null;
+    outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
+    if outcome is null then
+      outcome := _release_to_wait(job_id, token, deadline);
+      return;
+    end if;
+    update job_step s
+    set outcome = outcome, ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
+  end if;
+  if outcome = 'signalled' then
+    select s.value into value from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
+  end if;
+end
+$$;
+
+comment on function wait_for is
+  'Waits for a signal, which by default has the name of the wait. The first call stores the '
+  'deadline, timeout from now; null means none. outcome is ''signalled'' with the signal''s value, '
+  'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
+  '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
+  'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
+  'wait that nobody signals. Each signal ends one wait. Errors: 22023, 54000, JQ004; 25001 above '
+  'READ COMMITTED.';
 
 -- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
 -- at the highest dead ancestor.
@@ -20496,6 +21088,10 @@ as $$
       '(job_id)'),
     ('job_retention_sweep', 'job_retention', 'plain',
       '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
     ('link_of', 'link', 'unique',
@@ -20774,7 +21370,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job']),
+          'postponed_job', 'job_step']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -24145,7 +24741,7 @@ as $$
 begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n)]);
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n)]);
 end
 $$;
 

@@ -144,6 +144,8 @@ FUNCTIONS = {
     "get_result": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ("state", "kept",
         "result", "reason", "error", "letter_id")),
     "get_started_at": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ()),
+    "get_steps": Function("0003", "job", {"job_id": "bigint"}, ("job_id",), ("kind", "name",
+        "outcome", "value", "signal", "deadline", "created_at", "ended_at")),
     "grant_access": Function("0001", "custom", {"role": "name", "capability": "text"}, ("role",
         "capability"), ()),
     "heartbeat": Function("0001", "worker", {"job_id": "bigint", "token": "bigint",
@@ -234,6 +236,8 @@ FUNCTIONS = {
     "revoke_access": Function("0001", "custom", {"role": "name", "capability": "text"}, ("role",
         "capability"), ()),
     "run_schedule": Function("0003", "custom", {"name": "text"}, ("name",), ("job_id", "outcome")),
+    "save_step": Function("0003", "worker", {"job_id": "bigint", "token": "bigint", "name": "text",
+        "value": "jsonb"}, ("job_id", "token", "name"), ("outcome",)),
     "schedule": Function("0001", "custom", {"name": "text", "queue": "text", "cron": "text",
         "every": "interval", "payload": "jsonb", "timezone": "text", "misfire": "text",
         "misfire_window": "interval", "overlap": "text", "priority": "integer",
@@ -258,6 +262,10 @@ FUNCTIONS = {
         "queue", "payload", "headers", "attempt", "max_attempts", "priority", "group_key", "run_at",
         "enqueued_at", "lease_until", "observed_at", "last_error", "parent_id", "children")),
     "shard_number": Function("0002", "local", {}, (), ()),
+    "signal": Function("0003", "job", {"job_id": "bigint", "name": "text", "value": "jsonb"},
+        ("job_id", "name"), ()),
+    "signal_by_external_id": Function("0003", "queue", {"queue": "text", "external_id": "text",
+        "name": "text", "value": "jsonb"}, ("queue", "external_id", "name"), ("job_id", "outcome")),
     "subscribe": Function("0001", "custom", {"pattern": "text", "queue": "text"}, ("pattern",
         "queue"), ()),
     "suspend": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),
@@ -273,6 +281,9 @@ FUNCTIONS = {
         "queue"), ()),
     "wait_begin": Function("0001", "worker", {"queue": "text"}, ("queue",), ()),
     "wait_end": Function("0001", "worker", {"queue": "text"}, ("queue",), ()),
+    "wait_for": Function("0003", "worker", {"job_id": "bigint", "token": "bigint", "name": "text",
+        "timeout": "interval", "signal": "text"}, ("job_id", "token", "name"), ("outcome", "value",
+        "deadline")),
 }
 
 VIEWS = {

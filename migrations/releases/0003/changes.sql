@@ -1562,6 +1562,23 @@ $$;
 
 comment on function _check_run_time is 'Private: rejects a run_at or delay that is out of range. Null is accepted.';
 
+create or replace function _check_step_name(what text, name text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not coalesce(octet_length(name) between 1 and 200, false) then
+    raise exception '% must have 1 to 200 bytes', what
+      using errcode = '22023',
+        detail = coalesce(what || ' has ' || octet_length(name) || ' bytes', what || ' is null');
+  end if;
+end
+$$;
+
+comment on function _check_step_name is 'Private: rejects a null, empty or oversized name of a step, wait or signal.';
+
 create or replace function _checked_request(r job_request)
 returns job_request
 language plpgsql
@@ -2424,6 +2441,9 @@ begin
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -2779,6 +2799,10 @@ as $$
       '(job_id)'),
     ('job_retention_sweep', 'job_retention', 'plain',
       '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
     ('link_of', 'link', 'unique',
@@ -4993,6 +5017,64 @@ begin
 end
 $$;
 
+create or replace function _insert_step(
+  job_id bigint,
+  is_signal boolean,
+  name text,
+  value jsonb,
+  signal text default null,
+  deadline timestamptz default null
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  size constant integer := coalesce(octet_length(value::text), 0);
+  what constant text := case when is_signal then 'signal' else 'step' end;
+  stored record;
+begin
+  select count(*) as n, coalesce(sum(s.bytes), 0) as bytes, bool_or(s.name = name) as taken
+  into stored
+  from job_step s
+  where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
+  if stored.taken then
+    return false;
+  elsif size > 1048576 or stored.bytes + size > 16777216 then
+    raise exception 'the value of the % is too large', what
+      using errcode = 'JQ007',
+        detail = format(
+          'job %s: the value has %s bytes as JSON text, and its other %ss have %s',
+          job_id, size, what, stored.bytes),
+        hint = format(
+          'The limits are 1048576 bytes for one %s and 16777216 for all of a job.', what);
+  elsif stored.n >= 1000 then
+    raise exception 'the job has too many %s', what
+      using errcode = '54000',
+        detail = format('job %s', job_id),
+        hint = case when is_signal then 'The limit is 1000.'
+          else 'The limit is 1000, including waits. Continue the work in a new job.' end;
+  end if;
+  -- test point: insert step
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
+  values (
+    job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
+    value)
+  on conflict on constraint job_step_pkey do nothing;
+  return found;
+end
+$$;
+
+comment on function _insert_step is 'Private: stores a step, wait or signal within the limits of its job. It returns false if the name is in use.';
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -5032,6 +5114,11 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
       ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
@@ -7672,6 +7759,40 @@ begin
 end
 $$;
 
+create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  delay constant interval := greatest(coalesce(deadline - clock, '36525 days'), '0');
+  item loose_end;
+begin
+  if release(job_id, token, delay) <> 'released' then
+    return 'lost';
+  end if;
+  select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
+  from job j
+  cross join lateral (
+    select * from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0) q
+  cross join lateral _group_limits(q, j.group_key, clock) l
+  where j.id = job_id and j.group_key is not null and l.slots > 1;
+  if found then
+    update job j set turn = _turn_queued(), resume_at = null, awaited = null where j.id = job_id;
+    perform _unpark_group_jobs(array[item]);
+  end if;
+  return 'waiting';
+end
+$$;
+
+comment on function _release_to_wait is 'Private: releases a job until a deadline. It returns `waiting`, or `lost` if the lease has just expired.';
+
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -9535,7 +9656,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job']),
+          'postponed_job', 'job_step']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -10300,11 +10421,67 @@ as $$
 begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n)]);
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n)]);
 end
 $$;
 
 comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+create or replace function _sweep_steps(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+  ids bigint[];
+  gone bigint[];
+  deleted bigint;
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into due, ids
+  from (
+    select s.ctid, s.job_id from job_step s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked
+  ) x;
+  if due is null then
+    return false;
+  end if;
+  gone := array(
+    select unnest(ids)
+    except
+    select j.id from job j where j.id = any (ids)
+    except
+    select d.id from dead_job d where d.id = any (ids)
+    except
+    select d.id from done_job d where d.id = any (ids) and d.keep_until > clock);
+  update job_step s
+  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  where s.ctid = any (due) and s.job_id <> all (gone);
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x
+    where x.job_id = any (gone) and x.sweep_at is null
+    limit 20::bigint * n
+    for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = 20::bigint * n then
+    return true;
+  end if;
+  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 create or replace function _sweep_suspects(n integer)
 returns boolean
@@ -10821,6 +10998,37 @@ end
 $$;
 
 comment on function _wake_groups is 'Private: makes the jobs that _hold_group has postponed due again, after a change of the limits. If `key` is null, it does so for all groups of the queue.';
+
+create or replace function _wake_job(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+begin
+  select j.lane_id into lane
+  from job j where j.id = job_id and j.lease_until is null
+  for no key update;
+  if found then
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = case when j.run_at = 'infinity' then j.run_at else stamp end,
+      resume_at = case when j.resume_at <= stamp then j.resume_at
+        when j.run_at = 'infinity' then stamp end
+    where j.id = job_id and coalesce(nullif(j.run_at, 'infinity'), j.resume_at) > stamp;
+    perform _notify_if_idle(_queue_of(lane));
+  end if;
+end
+$$;
+
+comment on function _wake_job is 'Private: makes a job without a lease due now. A job that is suspended or waits for another job stays so, and is due when that ends.';
 
 create or replace function _was_claimed(job_id bigint)
 returns boolean
@@ -12600,6 +12808,59 @@ comment on function get_started_at is
   'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
   'up to a minute after it. Errors: 22023.';
 
+create or replace function get_steps(job_id bigint)
+returns table (
+  kind text,
+  name text,
+  outcome text,
+  value jsonb,
+  signal text,
+  deadline timestamptz,
+  created_at timestamptz,
+  ended_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_steps.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+    s.name collate "default",
+    coalesce(
+      s.outcome,
+      case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+    case when s.outcome = 'signalled' then (
+      select x.value from job_step x
+      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+      else s.value end,
+    s.signal collate "default", s.deadline, s.created_at, s.ended_at
+  from job_step s
+  where s.job_id = get_steps.job_id
+    and s.depth = 0
+    and (exists (select from job j where j.id = get_steps.job_id)
+      or exists (select from dead_job d where d.id = get_steps.job_id)
+      or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now()))
+  order by s.created_at, s.name;
+end
+$$;
+
+comment on function get_steps is
+  'Returns the steps, waits and signals of a live, dead or done job, oldest first. kind is step, '
+  'wait or signal. outcome is saved for a step; waiting, signalled or timed out for a wait; and '
+  'stored or delivered for a signal. A signalled wait has the value of its signal. signal and '
+  'deadline are set only for a wait, and ended_at once a wait has ended or a signal is delivered. '
+  'Errors: 22023.';
+
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -13664,6 +13925,62 @@ comment on function run_schedule is
   'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
   'JQ001, JQ007, 22023.';
 
+create or replace function save_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  inout value jsonb default null,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  stored job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform from job j
+  -- test point: step lease check
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for key share;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    value := null;
+    return;
+  end if;
+  value := coalesce(value, 'null');
+  if _insert_step(job_id, false, name, value) then
+    outcome := 'saved';
+    return;
+  end if;
+  select * into stored from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if stored.signal is not null then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := 'existing';
+  value := stored.value;
+end
+$$;
+
+comment on function save_step is
+  'Stores value as the result of the job''s step with this name. The first write wins. Returns the '
+  'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
+  'change nothing. To make other writes happen exactly once, make them in the same transaction and '
+  'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
+  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, 54000, JQ004, JQ007.';
+
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -13937,6 +14254,100 @@ comment on function settle_and_claim is
   'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
   'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
 
+create or replace function signal(job_id bigint, name text, value jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  live boolean;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform _apply_job_replacement(job_id);
+  loop
+    -- test point: signal lock
+    perform from job j where j.id = job_id for key share;
+    live := found;
+    exit when live;
+    perform from dead_job d where d.id = job_id for key share;
+    exit when found;
+    if not exists (
+      select from job j where j.id = job_id
+      union all
+      select from dead_job d where d.id = job_id)
+    then
+      return 'gone';
+    end if;
+  end loop;
+
+  if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
+    return 'duplicate';
+  elsif live and exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal
+      and s.signal = name collate "C" and s.outcome is null)
+  then
+    perform _wake_job(job_id);
+    return 'delivered';
+  end if;
+  return 'stored';
+end
+$$;
+
+comment on function signal is
+  'Sends a named JSON value to a live or dead job, in the caller''s transaction. Returns '
+  '''delivered'' if the job waits for this name, which makes it ready; ''stored'' if a later wait '
+  'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
+  'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
+  'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
+  'Errors: 22023, 54000, JQ007.';
+
+create or replace function signal_by_external_id(
+  queue text,
+  external_id text,
+  name text,
+  value jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  queue_id constant bigint := (_find_queue(queue)).id;
+  holder bigint;
+begin
+  if external_id is null then
+    raise exception 'external_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  outcome := 'gone';
+  loop
+    holder := _external_id_holder(queue_id, external_id);
+    exit when holder is null or holder = job_id;
+    job_id := holder;
+    outcome := signal(job_id, name, value);
+    exit when outcome <> 'gone';
+  end loop;
+end
+$$;
+
+comment on function signal_by_external_id is
+  'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
+  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, 54000, JQ007.';
+
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -14150,6 +14561,88 @@ begin
 end
 $$;
 
+create or replace function wait_for(
+  job_id bigint,
+  token bigint,
+  name text,
+  timeout interval default null,
+  signal text default null,
+  out outcome text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+  clock timestamptz;
+  wait job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
+  perform _check_duration('timeout', timeout);
+  perform _require_read_committed('wait_for');
+  -- test point: wait lock
+  select j.lease_until into lease_until
+  from job j where j.id = job_id and j.token = token for update;
+  clock := _now();
+  if (lease_until > clock) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  perform _insert_step(
+    job_id, false, name, null, coalesce(signal, name), clock + _fixed_interval(timeout));
+  select * into wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if wait.signal is null then
+    raise exception 'the name of the wait belongs to a step'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := wait.outcome;
+  deadline := wait.deadline;
+
+  if outcome is null then
+    -- test point: wait take signal
+    update job_step s
+    set outcome = 'delivered', ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
+      and s.outcome is null;
+    outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
+    if outcome is null then
+      outcome := _release_to_wait(job_id, token, deadline);
+      return;
+    end if;
+    update job_step s
+    set outcome = outcome, ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
+  end if;
+  if outcome = 'signalled' then
+    select s.value into value from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
+  end if;
+end
+$$;
+
+comment on function wait_for is
+  'Waits for a signal, which by default has the name of the wait. The first call stores the '
+  'deadline, timeout from now; null means none. outcome is ''signalled'' with the signal''s value, '
+  'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
+  '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
+  'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
+  'wait that nobody signals. Each signal ends one wait. Errors: 22023, 54000, JQ004; 25001 above '
+  'READ COMMITTED.';
+
 comment on sequence last_sweep is
   'When the last sweep was started or reserved. Written by _record_sweep.';
 
@@ -14175,6 +14668,8 @@ comment on table group_sweep is
 comment on table group_throttle is 'Usage of the rates of groups. Written by _apply_group_limits.';
 
 comment on table job_retention is 'The option keep_dead, also of jobs that have just ended.';
+
+comment on table job_step is 'Steps, waits and signals, including those of recently deleted jobs.';
 
 comment on table moved_jobs is 'Ids of moved jobs. Written by _record_moved_jobs.';
 
@@ -14328,6 +14823,34 @@ comment on column job_retention.keep_dead is
   'How long the job is kept once it is dead. The longest duration means forever.';
 
 comment on column job_retention.sweep_at is 'When _sweep_job_retentions next checks the row.';
+
+comment on column job_step.bytes is 'Size of value as JSON text.';
+
+comment on column job_step.created_at is
+  'When the step was saved, the wait began or the signal came.';
+
+comment on column job_step.deadline is 'When the wait times out, or null for never.';
+
+comment on column job_step.depth is
+  '0 for the job''s own rows. A dead letter has those of its dead job at the next depth.';
+
+comment on column job_step.ended_at is 'When outcome was set.';
+
+comment on column job_step.is_signal is 'Whether the row is a signal instead of a step or wait.';
+
+comment on column job_step.job_id is 'Id of the job.';
+
+comment on column job_step.name is 'Name of the step, wait or signal.';
+
+comment on column job_step.outcome is
+  'signalled or timed out once a wait has ended; delivered once a wait has taken the signal.';
+
+comment on column job_step.signal is 'Name of the signal that ends the wait. Null for other rows.';
+
+comment on column job_step.sweep_at is
+  'When _sweep_steps next looks for the job. Set on the first step and the first signal.';
+
+comment on column job_step.value is 'Result of the step or value of the signal. Null for a wait.';
 
 comment on column moved_jobs.first_id is 'Lowest id in job_ids.';
 

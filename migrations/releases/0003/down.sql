@@ -26,10 +26,10 @@ delete from schedule_option where options - 'keep_dead' = '{}';
 update schedule_option set options = options - 'keep_dead' where options ? 'keep_dead';
 
 -- At the next downgrade.
-drop table if exists dead_purge, dead_scan, job_retention;
 drop table if exists
-  attempt_start, custom_lease, group_setting, group_sweep, group_throttle, moved_jobs,
-  postponed_job, remote_subscription, schedule_declaration, schedule_owner;
+  attempt_start, custom_lease, dead_purge, dead_scan, group_setting, group_sweep, group_throttle,
+  job_retention, job_step, moved_jobs, postponed_job, remote_subscription, schedule_declaration,
+  schedule_owner;
 drop sequence if exists last_sweep, starts_known_from, sweep_cursor;
 drop type if exists group_state, job_request;
 drop index if exists queue_former_name, queue_dead_letter, passed_over_queue;

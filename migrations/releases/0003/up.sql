@@ -127,6 +127,24 @@ create table if not exists postponed_job (
 
 create index if not exists postponed_job_sweep on postponed_job (run_at) where isfinite(run_at);
 
+create table if not exists job_step (
+  job_id bigint not null,
+  created_at timestamptz not null,
+  sweep_at timestamptz,
+  deadline timestamptz,
+  ended_at timestamptz,
+  bytes integer not null,
+  depth integer not null default 0,
+  is_signal boolean not null,
+  name text collate "C" not null,
+  signal text collate "C",
+  outcome text,
+  value jsonb,
+  primary key (job_id, depth, is_signal, name)
+);
+
+create index if not exists job_step_sweep on job_step (sweep_at) where sweep_at is not null;
+
 do $$
 declare
   storage constant "char" := (select relpersistence from pg_class where oid = 'job'::regclass);
@@ -137,8 +155,8 @@ begin
     alter table custom_lease replica identity full;
   end if;
   foreach added in array
-    '{dead_purge, dead_scan, job_retention}'::regclass[] ||
-    '{attempt_start, custom_lease, group_throttle, postponed_job}'::regclass[]
+    '{attempt_start, custom_lease, dead_purge, dead_scan, group_throttle, job_retention, job_step,
+      postponed_job}'::regclass[]
   loop
     if storage <> (select relpersistence from pg_class where oid = added) then
       execute format(
@@ -235,7 +253,7 @@ begin
         ('custom_lease', 'run_limit'), ('starts_known_from', 'timeline'),
         ('job_retention', 'run_limit'), ('dead_purge', 'dead_job'), ('dead_scan', 'dead_job'),
         ('group_setting', 'queue_option'), ('group_throttle', 'throttle'),
-        ('postponed_job', 'throttle')
+        ('postponed_job', 'throttle'), ('job_step', 'job_error')
     ) t (added, model)
     join pg_class c on c.oid = t.model
     cross join lateral aclexplode(c.relacl) x

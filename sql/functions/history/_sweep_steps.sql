@@ -1,0 +1,61 @@
+-- _sweep_steps: checks the steps of up to n jobs, deletes those whose job is no longer stored, and
+-- returns whether more may be due.
+--
+-- Locks:  the rows of job_step (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
+--         interval between the checks of a stored job grows from ten minutes to a day.
+--         A call deletes at most 20 * n rows, and the rows with sweep_at last.
+create or replace function _sweep_steps(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+  ids bigint[];
+  gone bigint[];
+  deleted bigint;
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into due, ids
+  from (
+    select s.ctid, s.job_id from job_step s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked
+  ) x;
+  if due is null then
+    return false;
+  end if;
+  gone := array(
+    select unnest(ids)
+    except
+    select j.id from job j where j.id = any (ids)
+    except
+    select d.id from dead_job d where d.id = any (ids)
+    except
+    select d.id from done_job d where d.id = any (ids) and d.keep_until > clock);
+  update job_step s
+  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  where s.ctid = any (due) and s.job_id <> all (gone);
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x
+    where x.job_id = any (gone) and x.sweep_at is null
+    limit 20::bigint * n
+    for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = 20::bigint * n then
+    return true;
+  end if;
+  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
+  return cardinality(due) = n;
+end
+$$;

@@ -1,0 +1,57 @@
+-- get_steps: returns the steps, waits and signals of a job.
+--
+-- Locks:  none.
+-- Raises: 22023 if job_id is null.
+-- Notes:  The rows of a deleted job remain until a sweep, and are not returned.
+create or replace function get_steps(job_id bigint)
+returns table (
+  kind text,
+  name text,
+  outcome text,
+  value jsonb,
+  signal text,
+  deadline timestamptz,
+  created_at timestamptz,
+  ended_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_steps.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+    s.name collate "default",
+    coalesce(
+      s.outcome,
+      case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+    case when s.outcome = 'signalled' then (
+      select x.value from job_step x
+      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+      else s.value end,
+    s.signal collate "default", s.deadline, s.created_at, s.ended_at
+  from job_step s
+  where s.job_id = get_steps.job_id
+    and s.depth = 0
+    and (exists (select from job j where j.id = get_steps.job_id)
+      or exists (select from dead_job d where d.id = get_steps.job_id)
+      or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now()))
+  order by s.created_at, s.name;
+end
+$$;
+
+comment on function get_steps is
+  'Returns the steps, waits and signals of a live, dead or done job, oldest first. kind is step, '
+  'wait or signal. outcome is saved for a step; waiting, signalled or timed out for a wait; and '
+  'stored or delivered for a signal. A signalled wait has the value of its signal. signal and '
+  'deadline are set only for a wait, and ended_at once a wait has ended or a signal is delivered. '
+  'Errors: 22023.';

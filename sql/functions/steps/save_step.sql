@@ -1,0 +1,62 @@
+-- save_step: stores the result of a named step under a job's lease.
+--
+-- Locks:  the job's row, as require_lease; as _insert_step.
+-- Raises: 22023 for a null job_id or token or an invalid name; JQ004 if the name is that of a wait;
+--         as _insert_step.
+-- Notes:  The lock keeps the job from being claimed again until the step is committed, so the next
+--         attempt finds it.
+create or replace function save_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  inout value jsonb default null,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  stored job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform from job j
+  -- test point: step lease check
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for key share;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    value := null;
+    return;
+  end if;
+  value := coalesce(value, 'null');
+  if _insert_step(job_id, false, name, value) then
+    outcome := 'saved';
+    return;
+  end if;
+  select * into stored from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if stored.signal is not null then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := 'existing';
+  value := stored.value;
+end
+$$;
+
+comment on function save_step is
+  'Stores value as the result of the job''s step with this name. The first write wins. Returns the '
+  'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
+  'change nothing. To make other writes happen exactly once, make them in the same transaction and '
+  'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
+  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, 54000, JQ004, JQ007.';

@@ -1,0 +1,63 @@
+-- signal: stores a named value for a job, and wakes the job if it waits for that name.
+--
+-- Locks:  the row of the live or dead job FOR KEY SHARE; as _insert_step and _wake_job.
+-- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
+-- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
+--         steps. The loop retries if the job moves between the tables or is replaced.
+create or replace function signal(job_id bigint, name text, value jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  live boolean;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform _apply_job_replacement(job_id);
+  loop
+    -- test point: signal lock
+    perform from job j where j.id = job_id for key share;
+    live := found;
+    exit when live;
+    perform from dead_job d where d.id = job_id for key share;
+    exit when found;
+    if not exists (
+      select from job j where j.id = job_id
+      union all
+      select from dead_job d where d.id = job_id)
+    then
+      return 'gone';
+    end if;
+  end loop;
+
+  if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
+    return 'duplicate';
+  elsif live and exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal
+      and s.signal = name collate "C" and s.outcome is null)
+  then
+    perform _wake_job(job_id);
+    return 'delivered';
+  end if;
+  return 'stored';
+end
+$$;
+
+comment on function signal is
+  'Sends a named JSON value to a live or dead job, in the caller''s transaction. Returns '
+  '''delivered'' if the job waits for this name, which makes it ready; ''stored'' if a later wait '
+  'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
+  'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
+  'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
+  'Errors: 22023, 54000, JQ007.';

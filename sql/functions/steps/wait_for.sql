@@ -1,0 +1,88 @@
+-- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
+--
+-- Locks:  the job's row FOR UPDATE; the rows of the wait and its signal; as _release_to_wait.
+-- Raises: 22023 for a null job_id or token, an invalid name or an invalid timeout; JQ004 if the
+--         name is that of a step; 25001 above READ COMMITTED; as _insert_step.
+-- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
+--         the released job. An older snapshot would miss a signal that did not change the job.
+create or replace function wait_for(
+  job_id bigint,
+  token bigint,
+  name text,
+  timeout interval default null,
+  signal text default null,
+  out outcome text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+  clock timestamptz;
+  wait job_step;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
+  perform _check_duration('timeout', timeout);
+  perform _require_read_committed('wait_for');
+  -- test point: wait lock
+  select j.lease_until into lease_until
+  from job j where j.id = job_id and j.token = token for update;
+  clock := _now();
+  if (lease_until > clock) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  perform _insert_step(
+    job_id, false, name, null, coalesce(signal, name), clock + _fixed_interval(timeout));
+  select * into wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if wait.signal is null then
+    raise exception 'the name of the wait belongs to a step'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := wait.outcome;
+  deadline := wait.deadline;
+
+  if outcome is null then
+    -- test point: wait take signal
+    update job_step s
+    set outcome = 'delivered', ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
+      and s.outcome is null;
+    outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
+    if outcome is null then
+      outcome := _release_to_wait(job_id, token, deadline);
+      return;
+    end if;
+    update job_step s
+    set outcome = outcome, ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
+  end if;
+  if outcome = 'signalled' then
+    select s.value into value from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
+  end if;
+end
+$$;
+
+comment on function wait_for is
+  'Waits for a signal, which by default has the name of the wait. The first call stores the '
+  'deadline, timeout from now; null means none. outcome is ''signalled'' with the signal''s value, '
+  'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
+  '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
+  'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
+  'wait that nobody signals. Each signal ends one wait. Errors: 22023, 54000, JQ004; 25001 above '
+  'READ COMMITTED.';
