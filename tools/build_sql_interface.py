@@ -42,7 +42,7 @@ select i.name, i.release, i.route, p.pronargs - p.pronargdefaults,
     from unnest(p.proargnames[1:p.pronargs], p.proargtypes::oid[]) a (name, type)),
   array(
     select a.name from unnest(p.proargnames, p.proargmodes) a (name, mode)
-    where a.mode in ('o', 't'))
+    where a.mode in ('o', 'b', 't'))
   || array(
     select a.attname::text from pg_type t join pg_attribute a on a.attrelid = t.typrelid
     where t.oid = p.prorettype and not a.attisdropped

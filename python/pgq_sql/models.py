@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ._action_outcomes import ACTION_OUTCOMES
-from .words import Ended, Extended, Made, Severity, State
+from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +96,49 @@ class Extension:
     outcome: Extended
     lease_until: datetime | None
     observed_at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class SavedStep:
+    """The result of `save_step`. `value` is the stored one, which an earlier call may have set."""
+
+    value: Any
+    outcome: Saved
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """The result of `wait_for`. After the outcome 'waiting', the caller no longer holds the job."""
+
+    outcome: Waited
+    value: Any
+    """The value of the signal if the outcome is 'signalled'."""
+    deadline: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
+class SentSignal:
+    """The result of `signal_by_external_id`. `job_id` is None if no job has the external id."""
+
+    job_id: int | None
+    outcome: Signalled
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """A "step", "wait" or "signal" of a job, as `kind` says."""
+
+    kind: str
+    name: str
+    outcome: str
+    """A step is saved; a wait is waiting, signalled or timed out; a signal stored or delivered."""
+    value: Any
+    signal: str | None
+    """The name of the signal that ends a wait."""
+    deadline: datetime | None
+    """When a wait times out, or None if it does not."""
+    created_at: datetime
+    ended_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,6 +34,11 @@ Extended: TypeAlias = Literal["extended", "lost", "gone"]
 Released: TypeAlias = Literal["released", "lost", "gone"]
 Retried: TypeAlias = Literal["retried", "dead", "lost", "gone"]
 
+# Outcomes of steps, waits and signals.
+Saved: TypeAlias = Literal["saved", "existing", "lost", "gone"]
+Signalled: TypeAlias = Literal["delivered", "stored", "duplicate", "gone"]
+Waited: TypeAlias = Literal["signalled", "timed out", "waiting", "lost", "gone"]
+
 # Outcomes of the job control functions.
 Cancelled: TypeAlias = Literal["cancelled", "has children", "gone"]
 DeadLettered: TypeAlias = Literal["dead", "running", "gone"]

@@ -18,7 +18,7 @@ select p.proname, pg_get_function_arguments(p.oid), pg_get_function_result(p.oid
   array(
     select array[quote_ident(a.name), format_type(a.type, null)]
     from unnest(p.proargnames, p.proallargtypes, p.proargmodes) a (name, type, mode)
-    where a.mode in ('o', 't')),
+    where a.mode in ('o', 'b', 't')),
   p.proretset, p.provolatile <> 'v'
 from pg_proc p join pg_namespace n on n.oid = p.pronamespace
 where n.nspname = current_schema() and not starts_with(p.proname, '_')

@@ -12,6 +12,7 @@ from .produce import Producing
 from .results import ReadingResults
 from .schedules import Scheduling
 from .shards import FindingShards
+from .steps import Stepping
 from .transfer import Transferring
 
 __all__ = [
@@ -27,5 +28,6 @@ __all__ = [
     "Producing",
     "ReadingResults",
     "Scheduling",
+    "Stepping",
     "Transferring",
 ]
