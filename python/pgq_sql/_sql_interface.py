@@ -237,7 +237,7 @@ FUNCTIONS = {
         "capability"), ()),
     "run_schedule": Function("0003", "custom", {"name": "text"}, ("name",), ("job_id", "outcome")),
     "save_step": Function("0003", "worker", {"job_id": "bigint", "token": "bigint", "name": "text",
-        "value": "jsonb"}, ("job_id", "token", "name"), ("outcome",)),
+        "value": "jsonb"}, ("job_id", "token", "name"), ("value", "outcome")),
     "schedule": Function("0001", "custom", {"name": "text", "queue": "text", "cron": "text",
         "every": "interval", "payload": "jsonb", "timezone": "text", "misfire": "text",
         "misfire_window": "interval", "overlap": "text", "priority": "integer",

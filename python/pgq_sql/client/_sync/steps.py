@@ -1,0 +1,88 @@
+"""Client methods for the steps, waits and signals of jobs."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from uuid import UUID
+
+from ..._db._caller_transaction import Joinable
+from ...models import SavedStep, SentSignal, Step, Wait
+from ...words import Signalled
+from .base import BaseClient
+
+
+class Stepping(BaseClient):
+    """Saves steps, waits for signals and sends them. Requires schema release 0003."""
+
+    def save_step(
+        self,
+        job_id: int,
+        token: int,
+        name: str,
+        value: object = None,
+        *,
+        conn: Joinable | None = None,
+    ) -> SavedStep:
+        """Store the JSON result of a claimed job's step. The first write under a name wins.
+
+        Requires schema release 0003.
+        """
+        row = self._row(conn, "save_step", job_id=job_id, token=token, name=name, value=value)
+        return SavedStep(*row)
+
+    def get_steps(self, job_id: int, *, conn: Joinable | None = None) -> list[Step]:
+        """Return the steps, waits and signals of a job, oldest first.
+
+        Requires schema release 0003.
+        """
+        return [Step(*row) for row in self._rows(conn, "get_steps", job_id=job_id)]
+
+    def wait_for(
+        self,
+        job_id: int,
+        token: int,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        conn: Joinable | None = None,
+    ) -> Wait:
+        """Return how a claimed job's wait has ended, or release the job until the wait can end.
+
+        The call does not block. `signal` defaults to `name`. Requires schema release 0003.
+        """
+        row = self._row(
+            conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
+        )
+        return Wait(*row)
+
+    def signal(
+        self, job_id: int, name: str, value: object = None, *, conn: Joinable | None = None
+    ) -> Signalled:
+        """Send a named JSON value to a live or dead job, and wake the job if it waits for it.
+
+        A job keeps its first signal of each name, so the call is safe to repeat after a lost
+        connection. Requires schema release 0003.
+        """
+        outcome: Signalled = self._value(conn, "signal", job_id=job_id, name=name, value=value)
+        return outcome
+
+    def signal_by_external_id(
+        self,
+        queue: str,
+        external_id: str | UUID,
+        name: str,
+        value: object = None,
+        *,
+        conn: Joinable | None = None,
+    ) -> SentSignal:
+        """Send a signal to the job that has this external id. Requires schema release 0003."""
+        row = self._row(
+            conn,
+            "signal_by_external_id",
+            queue=queue,
+            external_id=external_id,
+            name=name,
+            value=value,
+        )
+        return SentSignal(*row)
