@@ -15389,6 +15389,53 @@ $$;
 
 comment on function _check_step_name is 'Private: rejects a null, empty or oversized name of a step, wait or signal.';
 
+-- _end_wait: records the outcome of a wait, and marks the signal that ended it as delivered. It
+-- returns false and changes nothing if a sweep has locked one of the two rows.
+--
+-- Locks:  the rows of the wait and its signal (SKIP LOCKED). The caller has locked the job's row.
+-- Raises: nothing.
+-- Notes:  A sweep can be part of a claim's long transaction. Waiting for it with the job's row
+--         locked would block the worker's heartbeats, and could deadlock.
+create or replace function _end_wait(job_id bigint, name text, signal text, outcome text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+begin
+  perform from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C"
+  for no key update skip locked;
+  if not found then
+    return false;
+  end if;
+  if outcome = 'signalled' then
+    perform from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C"
+    for no key update skip locked;
+    if not found then
+      return false;
+    end if;
+    update job_step s
+    set outcome = 'delivered', ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C";
+  end if;
+  update job_step s
+  set outcome = outcome, ended_at = clock
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  return true;
+end
+$$;
+
+comment on function _end_wait is 'Private: records the outcome of a wait, and marks the signal that ended it as delivered. It returns false and changes nothing if a sweep has locked one of the two rows.';
+
 -- _insert_step: stores a step, wait or signal within the limits of its job. It returns false if the
 -- name is in use.
 --
@@ -15441,7 +15488,6 @@ begin
         hint = case when is_signal then 'The limit is 1000.'
           else 'The limit is 1000, including waits. Continue the work in a new job.' end;
   end if;
-  -- test point: insert step
   insert into job_step (
     job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
   values (
@@ -15760,11 +15806,12 @@ comment on function signal_by_external_id is
 
 -- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
 --
--- Locks:  the job's row FOR UPDATE; the rows of the wait and its signal; as _release_to_wait.
+-- Locks:  the job's row FOR UPDATE; as _insert_step, _end_wait and _release_to_wait.
 -- Raises: 22023 for a null job_id or token, an invalid name or an invalid timeout; JQ004 if the
 --         name is that of a step; 25001 above READ COMMITTED; as _insert_step.
 -- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
 --         the released job. An older snapshot would miss a signal that did not change the job.
+--         If a sweep keeps the wait from ending, the job tries again after a second.
 create or replace function wait_for(
   job_id bigint,
   token bigint,
@@ -15796,8 +15843,8 @@ begin
   perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
   perform _check_duration('timeout', timeout);
   perform _require_read_committed('wait_for');
-  -- test point: wait lock
   select j.lease_until into lease_until
+  -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
   clock := _now();
   if (lease_until > clock) is not true then
@@ -15817,19 +15864,15 @@ begin
   deadline := wait.deadline;
 
   if outcome is null then
-    -- test point: wait take signal
-    update job_step s
-    set outcome = 'delivered', ended_at = clock
+    perform from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
       and s.outcome is null;
     outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
     if outcome is null then
       outcome := _release_to_wait(job_id, token, deadline);
-      return;
+    elsif not _end_wait(job_id, name, wait.signal, outcome) then
+      outcome := _release_to_wait(job_id, token, clock + interval '1 second');
     end if;
-    update job_step s
-    set outcome = outcome, ended_at = clock
-    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
   end if;
   if outcome = 'signalled' then
     select s.value into value from job_step s

@@ -2452,6 +2452,46 @@ $$;
 
 comment on function _delete_side_rows is 'Private: deletes the side rows of jobs that are no longer stored in any table.';
 
+create or replace function _end_wait(job_id bigint, name text, signal text, outcome text)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+begin
+  perform from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C"
+  for no key update skip locked;
+  if not found then
+    return false;
+  end if;
+  if outcome = 'signalled' then
+    perform from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C"
+    for no key update skip locked;
+    if not found then
+      return false;
+    end if;
+    update job_step s
+    set outcome = 'delivered', ended_at = clock
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C";
+  end if;
+  update job_step s
+  set outcome = outcome, ended_at = clock
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  return true;
+end
+$$;
+
+comment on function _end_wait is 'Private: records the outcome of a wait, and marks the signal that ended it as delivered. It returns false and changes nothing if a sweep has locked one of the two rows.';
+
 create or replace function _enqueue_each(target queue, requests job_request[], keys text[])
 returns table (ordinal bigint, job_id bigint, outcome text)
 language plpgsql
@@ -5062,7 +5102,6 @@ begin
         hint = case when is_signal then 'The limit is 1000.'
           else 'The limit is 1000, including waits. Continue the work in a new job.' end;
   end if;
-  -- test point: insert step
   insert into job_step (
     job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
   values (
@@ -14592,8 +14631,8 @@ begin
   perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
   perform _check_duration('timeout', timeout);
   perform _require_read_committed('wait_for');
-  -- test point: wait lock
   select j.lease_until into lease_until
+  -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
   clock := _now();
   if (lease_until > clock) is not true then
@@ -14613,19 +14652,15 @@ begin
   deadline := wait.deadline;
 
   if outcome is null then
-    -- test point: wait take signal
-    update job_step s
-    set outcome = 'delivered', ended_at = clock
+    perform from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
       and s.outcome is null;
     outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
     if outcome is null then
       outcome := _release_to_wait(job_id, token, deadline);
-      return;
+    elsif not _end_wait(job_id, name, wait.signal, outcome) then
+      outcome := _release_to_wait(job_id, token, clock + interval '1 second');
     end if;
-    update job_step s
-    set outcome = outcome, ended_at = clock
-    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
   end if;
   if outcome = 'signalled' then
     select s.value into value from job_step s

@@ -50,7 +50,6 @@ begin
         hint = case when is_signal then 'The limit is 1000.'
           else 'The limit is 1000, including waits. Continue the work in a new job.' end;
   end if;
-  -- test point: insert step
   insert into job_step (
     job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
   values (

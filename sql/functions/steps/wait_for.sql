@@ -1,10 +1,11 @@
 -- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
 --
--- Locks:  the job's row FOR UPDATE; the rows of the wait and its signal; as _release_to_wait.
+-- Locks:  the job's row FOR UPDATE; as _insert_step, _end_wait and _release_to_wait.
 -- Raises: 22023 for a null job_id or token, an invalid name or an invalid timeout; JQ004 if the
 --         name is that of a step; 25001 above READ COMMITTED; as _insert_step.
 -- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
 --         the released job. An older snapshot would miss a signal that did not change the job.
+--         If a sweep keeps the wait from ending, the job tries again after a second.
 create or replace function wait_for(
   job_id bigint,
   token bigint,
@@ -36,8 +37,8 @@ begin
   perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
   perform _check_duration('timeout', timeout);
   perform _require_read_committed('wait_for');
-  -- test point: wait lock
   select j.lease_until into lease_until
+  -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
   clock := _now();
   if (lease_until > clock) is not true then
@@ -57,19 +58,15 @@ begin
   deadline := wait.deadline;
 
   if outcome is null then
-    -- test point: wait take signal
-    update job_step s
-    set outcome = 'delivered', ended_at = clock
+    perform from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
       and s.outcome is null;
     outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
     if outcome is null then
       outcome := _release_to_wait(job_id, token, deadline);
-      return;
+    elsif not _end_wait(job_id, name, wait.signal, outcome) then
+      outcome := _release_to_wait(job_id, token, clock + interval '1 second');
     end if;
-    update job_step s
-    set outcome = outcome, ended_at = clock
-    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name;
   end if;
   if outcome = 'signalled' then
     select s.value into value from job_step s
