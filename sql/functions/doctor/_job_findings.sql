@@ -75,12 +75,17 @@ begin
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (starts_with(j.last_error, 'unknown task ') or (
           select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-        then left(j.headers ->> 'task', 200)
+        -- A job that has reached a wait since then keeps its last error.
+        then (
+          select left(j.headers ->> 'task', 200)
+          where not exists (
+            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
       end as task,
       -- enqueue_outbox sets this header and the largest max_attempts.
       j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
     from (
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
       from job r
       where r.lane_id = l.id
         and r.lane_id > 0
@@ -88,7 +93,8 @@ begin
       order by r.run_at, r.id
       limit 250)
       union all
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
       from job r
       where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
       order by r.run_at, r.id

@@ -20,6 +20,7 @@ declare
   subject job;
   target queue;
   due timestamptz;
+  wait record;
   suspected boolean;
   blocked boolean;
 begin
@@ -36,6 +37,7 @@ begin
     -- Nobody chose this delay. _explain_group reports its cause.
     due := null;
   end if;
+  select * into wait from _pending_wait(subject.id, due, clock) where due > clock;
   suspected := exists (
     select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
 
@@ -58,6 +60,12 @@ begin
   where subject.waits_for is not null
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
   union all
+  select 'wait',
+    format('"%s" waits for the signal "%s"%s', wait.name, wait.signal,
+      case when wait.deadline is null then ' and has no deadline' else ' or its deadline' end),
+    null, wait.deadline
+  where wait.name is not null
+  union all
   select
     case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
     case
@@ -66,7 +74,7 @@ begin
       else 'the job is not due'
     end,
     null, due
-  where due > clock
+  where due > clock and wait.sets_run_time is not true
   union all
   select * from _explain_group(target, subject, clock) where subject.group_key is not null
   union all
@@ -94,8 +102,8 @@ $$;
 comment on function explain_job is
   'Returns the reasons why a job is not running, most important first, or no rows if it is '
   'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
-  'lease expired, children, dependency, failed dependency, unchecked, scheduled, backoff, suspect, '
-  'blocked group, group paused, group rate limit, group, max running, rate limit or no live '
-  'worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
+  'lease expired, children, dependency, failed dependency, unchecked, wait, scheduled, backoff, '
+  'suspect, blocked group, group paused, group rate limit, group, max running, rate limit or no '
+  'live worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
   'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
   'can be null. Errors: 22023.';
