@@ -10,12 +10,14 @@ from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
 from typing import Any, Protocol, TypeVar, Unpack, overload
+from uuid import UUID
 
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
 from ..errors import InvalidArgument, NotAllowed
-from ..words import Misfire, Overlap
+from ..models import SentSignal
+from ..words import Misfire, Overlap, Signalled
 from ..worker import AsyncWorker, Consumer, Schedule, Worker
 from ..worker._internal import (
     TaskDeclarations,
@@ -197,6 +199,45 @@ class Tasks(TaskRegistry):
             overlap=overlap,
             **options,
         )
+
+    def signal(
+        self, job_id: int, name: str, value: object = None, *, conn: Joinable | None = None
+    ) -> Signalled:
+        """Call `Client.signal` in the transaction of `conn` or of the default connection."""
+        return self._clients.joined(self._clients.sync).signal(job_id, name, value, conn=conn)
+
+    async def async_signal(
+        self, job_id: int, name: str, value: object = None, *, conn: AsyncJoinable | None = None
+    ) -> Signalled:
+        """The asyncio version of `signal`."""
+        client = self._clients.joined(self._clients.async_)
+        return await client.signal(job_id, name, value, conn=conn)
+
+    def signal_by_external_id(
+        self,
+        queue: str,
+        external_id: str | UUID,
+        name: str,
+        value: object = None,
+        *,
+        conn: Joinable | None = None,
+    ) -> SentSignal:
+        """Like `signal`, for the job that has this external id."""
+        client = self._clients.joined(self._clients.sync)
+        return client.signal_by_external_id(queue, external_id, name, value, conn=conn)
+
+    async def async_signal_by_external_id(
+        self,
+        queue: str,
+        external_id: str | UUID,
+        name: str,
+        value: object = None,
+        *,
+        conn: AsyncJoinable | None = None,
+    ) -> SentSignal:
+        """The asyncio version of `signal_by_external_id`."""
+        client = self._clients.joined(self._clients.async_)
+        return await client.signal_by_external_id(queue, external_id, name, value, conn=conn)
 
     def worker(self, queues: Iterable[str] | None = None, **options: Any) -> Worker:
         """Return a `Worker` with these options for `queues`, by default those of all tasks."""

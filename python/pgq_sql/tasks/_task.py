@@ -17,6 +17,7 @@ from ..client import AsyncClient, Client
 from ..client._internal import autocommitting
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
+from ..words import Signalled
 from ..worker import Consumer
 from . import _definition
 from ._clients import C, Clients
@@ -92,6 +93,20 @@ class TaskJob(Generic[T]):
         with requires("observer"):
             found = await (await self._async_reader()).get_job(self.job_id)
         return found and found.progress
+
+    def signal(self, name: str, value: object = None, *, conn: Joinable | None = None) -> Signalled:
+        """Send a JSON value to the job, as `Client.signal` does.
+
+        The call runs in the transaction of `conn`, or else of the tasks' default connection.
+        """
+        return self._clients.joined(self._clients.sync).signal(self.job_id, name, value, conn=conn)
+
+    async def async_signal(
+        self, name: str, value: object = None, *, conn: AsyncJoinable | None = None
+    ) -> Signalled:
+        """The asyncio version of `signal`."""
+        client = self._clients.joined(self._clients.async_)
+        return await client.signal(self.job_id, name, value, conn=conn)
 
     def _reader(self) -> Client:
         """Return a client that sees the job. Only an uncommitted job needs the default connection.
