@@ -46,6 +46,8 @@ jobs
 jobs --count
 job RETRIED
 job UNREADABLE
+job STEPPED
+signal READY paid
 wait DONE
 create new
 alter new --max-attempts 2
@@ -126,6 +128,7 @@ NEW_JOBS = {
     "CANCELLED": "select job_id from enqueue('scratch'), cancel(job_id)",
     "DONE": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, ack(c.job_id, c.token, '1')""",
+    "STEPPED": "select job_id from enqueue('scratch'), signal(job_id, 'paid')",
     "RETRIED": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, retry(c.job_id, c.token, 'failed', '1 hour')""",
 }

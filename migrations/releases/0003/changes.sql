@@ -5435,12 +5435,17 @@ begin
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (starts_with(j.last_error, 'unknown task ') or (
           select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-        then left(j.headers ->> 'task', 200)
+        -- A job that has reached a wait since then keeps its last error.
+        then (
+          select left(j.headers ->> 'task', 200)
+          where not exists (
+            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
       end as task,
       -- enqueue_outbox sets this header and the largest max_attempts.
       j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
     from (
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
       from job r
       where r.lane_id = l.id
         and r.lane_id > 0
@@ -5448,7 +5453,8 @@ begin
       order by r.run_at, r.id
       limit 250)
       union all
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
       from job r
       where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
       order by r.run_at, r.id
@@ -6842,6 +6848,36 @@ stable
 return _json_bytes(payload) + coalesce(_json_bytes(headers), 0);
 
 comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
+
+create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
+returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.name collate "default", s.signal collate "default", s.deadline,
+    case when s.deadline is null then due > s.created_at + interval '99 years'
+      else due between s.deadline - interval '1 second' and s.deadline + interval '1 second' end
+  from job_step s
+  where s.job_id = _pending_wait.job_id and s.depth = 0 and not s.is_signal
+    and s.signal is not null and s.outcome is null and (s.deadline <= clock) is not true
+    and not exists (
+      select from job_step x
+      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal
+        and x.outcome is null
+      offset 0)
+  order by 4 desc, s.created_at desc, s.name
+  limit 1;
+end
+$$;
+
+comment on function _pending_wait is 'Private: returns the wait that has neither its signal nor reached its deadline, if the job has one. sets_run_time says whether the job is due at the time that this wait chose.';
 
 create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
 returns integer
@@ -12588,6 +12624,7 @@ declare
   subject job;
   target queue;
   due timestamptz;
+  wait record;
   suspected boolean;
   blocked boolean;
 begin
@@ -12604,6 +12641,7 @@ begin
     -- Nobody chose this delay. _explain_group reports its cause.
     due := null;
   end if;
+  select * into wait from _pending_wait(subject.id, due, clock) where due > clock;
   suspected := exists (
     select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
 
@@ -12626,6 +12664,12 @@ begin
   where subject.waits_for is not null
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
   union all
+  select 'wait',
+    format('"%s" waits for the signal "%s"%s', wait.name, wait.signal,
+      case when wait.deadline is null then ' and has no deadline' else ' or its deadline' end),
+    null, wait.deadline
+  where wait.name is not null
+  union all
   select
     case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
     case
@@ -12634,7 +12678,7 @@ begin
       else 'the job is not due'
     end,
     null, due
-  where due > clock
+  where due > clock and wait.sets_run_time is not true
   union all
   select * from _explain_group(target, subject, clock) where subject.group_key is not null
   union all
@@ -12662,9 +12706,9 @@ $$;
 comment on function explain_job is
   'Returns the reasons why a job is not running, most important first, or no rows if it is '
   'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
-  'lease expired, children, dependency, failed dependency, unchecked, scheduled, backoff, suspect, '
-  'blocked group, group paused, group rate limit, group, max running, rate limit or no live '
-  'worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
+  'lease expired, children, dependency, failed dependency, unchecked, wait, scheduled, backoff, '
+  'suspect, blocked group, group paused, group rate limit, group, max running, rate limit or no '
+  'live worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
   'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
   'can be null. Errors: 22023.';
 

@@ -37,6 +37,7 @@ COMMANDS = {
         ("Manage", "settings", "create alter"),
         ("Manage", "queues", "drop"),
         ("Manage", "enqueue", "enqueue"),
+        ("Manage", "signals", "signal"),
         ("Manage", "topics", "publish subscribe unsubscribe"),
         ("Manage", "dead", "redrive discard unblock"),
         ("Manage", "control", "cancel promote reschedule suspend resume-jobs"),

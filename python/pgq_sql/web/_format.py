@@ -117,7 +117,7 @@ def headline(error: str) -> str:
     return re.sub(r"\ATraceback \(.*(?:\n .*)*\n", "", error).strip().partition("\n")[0][:200]
 
 
-def json(text: str | None) -> str:
+def json(text: str | None, length: int = MAX_JSON) -> str:
     """Indent the text of a jsonb value. It is not parsed, so numbers keep every digit."""
     depth = 0
 
@@ -131,8 +131,8 @@ def json(text: str | None) -> str:
         return token[0] + newline if token in ("[", "{", ", ") else token
 
     text = text or "null"
-    rest = "…\n\nTruncated. pgq job --json prints the whole value." if text[MAX_JSON:] else ""
-    return _JSON_TOKEN.sub(indent, text[:MAX_JSON]) + rest
+    rest = "…\n\nTruncated. pgq job --json prints the whole value." if text[length:] else ""
+    return _JSON_TOKEN.sub(indent, text[:length]) + rest
 
 
 FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, counts, headline, json]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import get_args
 
@@ -15,8 +16,8 @@ from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
-from . import _counts, _filter, _format, _groups
-from ._actions import has_queue, offered, offered_for_job, offered_for_rows
+from . import _counts, _filter, _format, _groups, _steps
+from ._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
 from ._database import describe
 from ._graph import related_jobs
 from ._order import read_page
@@ -42,6 +43,7 @@ _TASK = f"""left(case
   end, {MAX_SHOWN + 1})"""
 _DEAD_PER_QUEUE = 100
 _JOBS_FOR_TASK_NAMES = 200
+_DISTANT = timedelta(days=50 * 365)
 _TIMES = {
     "ready": ("due", "run_at"),
     "scheduled": ("due", "run_at"),
@@ -114,11 +116,20 @@ def _add_times(request: Request, jobs: list[Row]) -> None:
         columns = ["id", "{schema}.get_started_at(id) as started_at"]
         for row in select(request, columns, "unnest(%(ids)s::bigint[]) id", ids=list(running)):
             running[row["id"]]["started_at"] = row["started_at"]
+    _hide_distant_run_times(request, jobs)
     for job in jobs:
         event, column = _TIMES.get(job["state"], ("", ""))
         if job.get(column) is None:
             event, column = "enqueued", "enqueued_at"
         job.update(event=event, time=job[column])
+
+
+def _hide_distant_run_times(request: Request, jobs: list[Row]) -> None:
+    """Remove the run time, 100 years ahead, of each job that waits without a deadline."""
+    horizon = datetime.now(UTC) + _DISTANT
+    distant = {job["job_id"]: job for job in jobs if job["run_at"] and job["run_at"] > horizon}
+    for job_id in _steps.waits_without_deadline(request, list(distant)):
+        distant[job_id]["run_at"] = None
 
 
 def _task_names(request: Request, queue: str | None, listed: list[Row]) -> list[str]:
@@ -152,13 +163,14 @@ def find_job(request: Request) -> Row:
 
 
 def job(request: Request) -> Response:
-    """Show a job, its failed attempts, its related jobs and why it is waiting."""
+    """Show a job, its steps, its failed attempts, its related jobs and why it is waiting."""
     found = find_job(request)
     job_id = found["job_id"]
     started_at = keep_dead = None
     with suppress(VersionMismatch):  # Release 0002 has neither.
         started_at = client_of(request).get_started_at(job_id)
         keep_dead = client_of(request).get_keep_dead(job_id)
+    _hide_distant_run_times(request, [found])
     group = None
     if found["group_key"] is not None and has_queue(request, found):
         group = _groups.state_of(request, found["queue"], found["group_key"])
@@ -171,6 +183,9 @@ def job(request: Request) -> Response:
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),
         reasons=client_of(request).explain_job(job_id),
+        steps=_steps.latest_steps(request, job_id),
+        value_length=_steps.VALUE_LENGTH,
+        can_signal="signal job" in request.state.allowed and found["state"] in (*LIVE, "dead"),
         group=group,
         blocked=blocked_by(request, found),
         children=kept_children(request, found),

@@ -5,7 +5,7 @@ from functools import partial
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from . import _changes, _group_actions, _groups, _jobs, _monitor, _new_jobs, _settings
+from . import _changes, _group_actions, _groups, _jobs, _monitor, _new_jobs, _settings, _signals
 from ._endpoint import Action
 
 ACTIONS = [
@@ -69,6 +69,7 @@ ACTIONS = [
         release="0003",
     ),
     Action("copy job", "/jobs/{job_id}/copy", "enqueue", _new_jobs.copy, _new_jobs.ask_copy),
+    Action("signal job", "/jobs/{job_id}/signal", "signal", _signals.send, _signals.ask),
     Action(
         "cancel tree",
         "/jobs/{job_id}/cancel-tree",

@@ -49,7 +49,7 @@ def test_a_queue_is_an_argument_or_an_option(path, monkeypatch):
     expected = parse(path, [*others, "--queue", "mail"])
     assert "mail" in str(expected)
     assert parse(path, ["-q", "mail", *others]) == expected
-    if path != ("worker",):  # its argument is the application
+    if path not in (("worker",), ("signal",)):  # their arguments are an application and a job
         words = ["mail" if is_queue(one) else str(number) for number, one in enumerate(declared)]
         assert parse(path, words or ["mail"]) == expected
 

@@ -66,6 +66,25 @@ def test_reschedule_a_job(page, url, client):
     assert client.get_job(1).run_at.timestamp() == 4105080000
 
 
+def test_send_a_signal_at_phone_width(page, url, client):
+    name = MARKUP + "x" * 100
+    client.enqueue("q")
+    (job,) = client.claim("q", "w")
+    client.save_step(1, job.token, MARKUP, MARKUP)
+    client.wait_for(1, job.token, "review", timedelta(days=3), signal=name)
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.goto(f"{url}/jobs/1")
+    expect(page.locator("#reasons")).to_contain_text(name)
+    assert page.evaluate("document.documentElement.scrollWidth") == 390
+    page.click("text=Send signal…")
+    page.get_by_label("Value").fill('{"ok": true}')
+    page.click("button:text('Send signal')")
+    expect(page.get_by_role("status")).to_have_text("The signal was delivered (#1).")
+    expect(page.locator("#injected")).to_have_count(0)
+    (job,) = client.claim("q", "w")
+    assert client.wait_for(1, job.token, "review").value == {"ok": True}
+
+
 def test_markup_stays_text_and_numbers_stay_exact_at_phone_width(page, url, client, conn):
     value = {MARKUP: MARKUP}
     client.alter_queue("q", keep_done=timedelta(days=1))

@@ -8,13 +8,13 @@ from typing import Annotated
 
 from ..._task_names import shown_task
 from ...errors import JobNotFound, WaitTimeout
-from ...models import FailedAttempt, WaitReason
+from ...models import FailedAttempt, Step, WaitReason
 from .._command import Invocation, Result, command
 from .._input.options import duration_option, id_argument
 from .._operations import compatibility
 from .._output.messages import fail
 from .._output.tables import Table
-from .._output.values import escape, format_cell, format_payload, pluralize, print_json
+from .._output.values import escape, format_cell, format_payload, pluralize, print_json, truncate
 
 RETENTION_HINT = (
     "Completed jobs are kept only for the queue's keep_done, which is 0 by default: "
@@ -22,6 +22,7 @@ RETENTION_HINT = (
 )
 SHARD_SHIFT = 46
 """The bits of a job id above this position are its shard number."""
+LISTED_STEPS = 100
 TIMED_OUT = 124
 """The exit code that timeout(1) uses."""
 
@@ -44,7 +45,7 @@ def wait(
 
 @command("observer")
 def job(ctx: Invocation, job_id: JobId) -> Result:
-    """Show a live, dead or done job, why it is waiting, and its failed attempts."""
+    """Show a live, dead or done job, why it is waiting, its steps and its failed attempts."""
     found = ctx.client.get_job(job_id)
     errors, external_ids, reasons = compatibility.job_details(ctx.client, job_id)
     if found is None:
@@ -67,9 +68,12 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     shown["external_id"] = ", ".join(external_ids) or None
     if found.last_error and any(entry.error == found.last_error for entry in errors):
         shown["last_error"] = found.last_error.partition("\n")[0]
-    lines = (escape(line).rstrip() for line in chain(_explanation(reasons), _history(errors)))
+    steps = compatibility.steps(ctx.client, job_id)
+    sections = chain(_explanation(reasons), _steps(steps), _history(errors))
+    lines = (escape(line).rstrip() for line in sections)
+    values |= {"external_ids": external_ids, "errors": errors, "wait_reasons": reasons}
     return Result(
-        {**values, "external_ids": external_ids, "errors": errors, "wait_reasons": reasons},
+        {**values, "steps": steps},
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
 
@@ -87,6 +91,23 @@ def _explanation(reasons: Sequence[WaitReason]) -> Iterator[str]:
     for item in reasons:
         until = f" until {format_cell(item.until)}" if item.until else ""
         yield f"    {item.reason}: {item.detail}{until}"
+
+
+def _steps(steps: Sequence[Step]) -> Iterator[str]:
+    """Yield a line for each of the latest steps, waits and signals."""
+    if steps:
+        yield from ("", "steps, waits and signals")
+    if earlier := steps[:-LISTED_STEPS]:
+        yield f"    ({len(earlier)} earlier not shown; --json prints all)"
+    for step in steps[-LISTED_STEPS:]:
+        line = f"    {format_cell(step.created_at)} {step.kind} {step.name}: {step.outcome}"
+        if step.signal not in (None, step.name):
+            line += f", signal {step.signal}"
+        if step.kind == "wait":
+            line += f", deadline {format_cell(step.deadline)}" if step.deadline else ", no deadline"
+        if step.value is not None:
+            line += f", value {truncate(format_payload(step.value))}"
+        yield line
 
 
 def _history(errors: Sequence[FailedAttempt]) -> Iterator[str]:

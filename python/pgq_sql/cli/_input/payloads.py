@@ -49,6 +49,11 @@ def read_payload(text: str | None, limit: Limit) -> Raw:
     return _parse(read_text("-", limit) if text == "-" else text, "PAYLOAD")
 
 
+def read_value(text: str) -> Raw:
+    """Parse the VALUE argument, reading stdin if it is `-`."""
+    return _parse(read_text("-") if text == "-" else text, "VALUE")
+
+
 def _stdin_has_input() -> bool:
     """Return whether stdin holds input. It is not read, because a shell loop may share it."""
     with suppress(OSError, ValueError, AttributeError):  # stdin may be closed or None

@@ -15,7 +15,7 @@ from ...client import Client
 from ...client._internal import database_of
 from ...client._views import all_retry_windows
 from ...errors import NotAllowed, VersionMismatch
-from ...models import FailedAttempt, JobState, LetterCount, RetryWindow, WaitReason
+from ...models import FailedAttempt, JobState, LetterCount, RetryWindow, Step, WaitReason
 
 T = TypeVar("T")
 
@@ -57,6 +57,11 @@ def job_details(
         _if_available(lambda: client.get_external_ids(job_id), []),
         _if_available(lambda: client.explain_job(job_id), []),
     )
+
+
+def steps(client: Client, job_id: int) -> list[Step]:
+    """Return a job's steps, waits and signals."""
+    return _if_available(lambda: client.get_steps(job_id), [])
 
 
 def started_at(client: Client, job_id: int) -> datetime | None:

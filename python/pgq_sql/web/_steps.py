@@ -1,0 +1,38 @@
+"""The steps, waits and signals on the page of a job."""
+
+from __future__ import annotations
+
+from starlette.requests import Request
+
+from ._queries import Row, has_release, select
+
+LISTED = 100
+VALUE_LENGTH = 1000
+
+_STEPS = """(
+  select *, count(*) over () as total,
+    bool_or(kind = 'signal') over (partition by coalesce(signal, name)) as has_signal
+  from {schema}.get_steps(%(id)s::bigint)
+  order by outcome = 'waiting' desc, created_at desc, name desc
+  limit %(n)s::integer) s
+order by created_at, name"""
+_COLUMNS = ("kind", "name", "outcome", "signal", "deadline", "created_at", "total", "has_signal")
+
+
+def latest_steps(request: Request, job_id: int) -> list[Row]:
+    """Return a job's unfinished waits and latest other rows. Hidden values stay in the database."""
+    if not has_release(request, "0003"):
+        return []
+    hidden = request.state.hide_payloads
+    value = "null::text" if hidden else f"left(value::text, {VALUE_LENGTH + 1})"
+    return select(request, [*_COLUMNS, f"{value} as value"], _STEPS, id=job_id, n=LISTED)
+
+
+def waits_without_deadline(request: Request, job_ids: list[int]) -> set[int]:
+    """Return the jobs whose run time only stands for a wait without a deadline."""
+    if not job_ids or not has_release(request, "0003"):
+        return set()
+    source = """unnest(%(ids)s::bigint[]) id, {schema}.explain_job(id) e
+      where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')
+      group by id having count(e.until) = 0"""
+    return {row["id"] for row in select(request, ["id"], source, ids=job_ids)}
