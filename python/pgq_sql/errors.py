@@ -77,6 +77,12 @@ class PayloadTooLarge(PgqError):
     code = "JQ007"
 
 
+class LimitExceeded(PgqError):
+    """The job has too many steps and waits, or too many signals."""
+
+    code = "54000"
+
+
 class InvalidArgument(PgqError, ValueError):
     """An argument is out of range or malformed."""
 
@@ -145,6 +151,10 @@ class WaitTimeout(PgqError, TimeoutError):
     """The awaited job did not end in time. The job is not affected."""
 
 
+class SignalTimeout(PgqError, TimeoutError):
+    """`job.wait_for` received no signal in time. If it is not caught, the job is dead-lettered."""
+
+
 _BY_SQLSTATE = {
     error.code: error
     for error in (
@@ -199,7 +209,10 @@ def from_database(error: BaseException) -> PgqError | None:
             "conn= must not be connected to a router, because a rollback would not undo the call",
             hint="Omit conn=, pass a connection to the queue's shard, or use pgq_sql.outbox.",
         )
-    kind = _BY_SQLSTATE.get(sqlstate)
+    kind: type[PgqError] | None = _BY_SQLSTATE.get(sqlstate)
+    # PostgreSQL uses the same SQLSTATE for its own limits, which remain driver exceptions.
+    if sqlstate == LimitExceeded.code and "the job has too many" in (message or ""):
+        kind = LimitExceeded
     if kind is None and sqlstate.startswith("22") and sqlstate != _IDS_USED_UP:
         kind = InvalidArgument
     if kind is None:

@@ -11,8 +11,9 @@ has set another propagator. Names follow OpenTelemetry's messaging conventions.
   producer's span and also links to it. A batch's span starts a new trace and links to the producer
   span of each job.
 
-Any exception other than Retry, Snooze and PauseGroup sets the span's status to error. The attribute
-`messaging.pgq_sql.disposition` records an ack, one of these, DeadLetter or AbandonLease.
+Any exception other than Retry, Snooze, PauseGroup and JobWaiting sets the span's status to error.
+The attribute `messaging.pgq_sql.disposition` records an ack, one of these, DeadLetter or
+AbandonLease.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from . import AbandonLease, AsyncClient, Client, DeadLetter, Job, PauseGroup, Re
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._task_names import shown_task
 from .client._internal import Row
-from .worker._internal import HandlerT, Work, jobs_of, wrap_handler
+from .worker._internal import HandlerT, Work, is_wait, jobs_of, wrap_handler
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
 SENDS = {
@@ -241,13 +242,13 @@ def _disposition(error: BaseException) -> str | None:
             return "dead_letter"
         case AbandonLease():
             return "abandon"
-    return None
+    return "wait" if is_wait(error) else None
 
 
 def _record_unless_deferred(
     span: Span, error: BaseException, attributes: Mapping[str, AttributeValue] | None = None
 ) -> None:
-    if not isinstance(error, Retry | Snooze):
+    if not (isinstance(error, Retry | Snooze) or is_wait(error)):
         _record_error(span, error, attributes)
 
 

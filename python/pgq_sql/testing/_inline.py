@@ -33,6 +33,7 @@ from ..worker._internal import (
     TaskExit,
     Watchdog,
     is_pattern,
+    is_wait,
     job_factory,
     log_outcome,
     outcome,
@@ -162,6 +163,8 @@ class InlineWorker:
             error = None if outcome in {"acked", "lost"} else settlement.error
             self.runs.append(Run(settlement.job, outcome, error, raised))
         if raised is None or isinstance(raised, Retry | DeadLetter | Snooze | AbandonLease):
+            return
+        if is_wait(raised):
             return
         if (
             self._reraise

@@ -11,6 +11,7 @@ from ..client import Client
 from ..client._internal import Row, database_of
 from ..worker._internal import (
     ACK_COMMITTED,
+    RELEASED,
     ClaimProtocol,
     ClaimRequest,
     CombinedCall,
@@ -62,6 +63,8 @@ class JoinedRoundTrip:
             if one.job._transaction.ack is ACK_COMMITTED:
                 # The rollback after a later failed statement may have undone the handler's ack.
                 one.verb, one.result, one.error, one.delay = "ack", None, None, None
+            elif one.job._transaction.release is RELEASED:
+                one.response = "released"
             elif one.verb == "abandon":
                 one.response = "lost"
             if (text := one.job._transaction.progress) is not None:

@@ -3,7 +3,7 @@
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
 from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
-from ._handlers._held_job import Lost
+from ._handlers._held_job import JobWaiting, Lost
 from ._handlers._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 from ._handlers._settlements import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
 from ._options import Schedule
@@ -29,6 +29,7 @@ __all__ = [
     "Handlers",
     "Health",
     "InvalidArgument",
+    "JobWaiting",
     "Lost",
     "PauseGroup",
     "Report",

@@ -12,7 +12,7 @@ from typing import Protocol
 
 from ...client._internal import read_committed
 from ...models import Extension
-from .._handlers._held_job import NO_ACK, HeldJob, ids_and_tokens
+from .._handlers._held_job import NO_ACK, NO_RELEASE, RELEASED, HeldJob, ids_and_tokens
 from .._runtime._call_timeout import NoResponse
 from .._runtime._failures import new_thread
 from .._runtime._log import log
@@ -49,7 +49,9 @@ class Lease:
     @property
     def renewable(self) -> bool:
         """Whether a renewal is possible. A settling transaction has locked the job's row."""
-        return not (self.final or self.settling) and self.job._transaction.ack is NO_ACK
+        state = self.job._transaction
+        ended = state.ack is not NO_ACK or state.release is RELEASED
+        return not (self.final or self.settling or ended)
 
 
 class LeaseEvents(Protocol):
@@ -134,6 +136,8 @@ class Leases:
         """Return whether the job has reached its `max_run_time` without committing an ack."""
         lease = self._leases.get(id(job))
         if lease is None or job._transaction.ack is not NO_ACK:
+            return False
+        if job._transaction.release is RELEASED:
             return False
         return lease.final and lease.expires_at <= time.monotonic()
 
@@ -223,7 +227,11 @@ class Leases:
             late, tolerance = now - self._check_at, self._stall_tolerance
             self._check_at = self._stall_tolerance = math.inf
             # Keep an expired lease in the table: the database may still accept its ack.
-            leases = [lease for lease in self._leases.values() if not lease.job.lost]
+            leases = [
+                lease
+                for lease in self._leases.values()
+                if not lease.job.lost and lease.job._transaction.release is not RELEASED
+            ]
             expired = [lease.job for lease in leases if lease.expires_at <= now]
             expiry = min((one.expires_at for one in leases), default=math.inf)
             self._schedule_check(min((one.length for one in leases), default=math.inf))
@@ -256,7 +264,8 @@ class Leases:
                 if lease is None or lease.settling:
                     continue
                 if extension.lease_until is None:
-                    if lease.finished or job._transaction.ack is not NO_ACK:
+                    state = job._transaction
+                    if lease.finished or state.ack is not NO_ACK or state.release is not NO_RELEASE:
                         # The settlement may have been committed and its response lost.
                         lease.settling = True
                         continue

@@ -18,7 +18,7 @@ from ..._db._router_guard import IS_ROUTER
 from ...client._internal import Row, read_committed
 from ...errors import InvalidState, VersionMismatch, translated
 from .._handlers._consumers import is_pattern
-from .._handlers._held_job import ACK_COMMITTED, HeldJob, ids_and_tokens
+from .._handlers._held_job import ACK_COMMITTED, RELEASED, HeldJob, ids_and_tokens
 from .._handlers._settlements import Settlement
 from .._options import Options
 from .._runtime._log import log_job
@@ -63,6 +63,8 @@ class RoundTrip:
         for one in settlements:
             if one.job._transaction.ack is ACK_COMMITTED:
                 one.response = "acked"
+            elif one.job._transaction.release is RELEASED:
+                one.response = "released"
             elif one.verb == "abandon":
                 one.response = "lost"
         pending = [one for one in settlements if one.response is None]

@@ -342,6 +342,9 @@ class HandlerCalls:
             # The handler's transaction locks the job's row, which would block the settlement.
             if (connection := job._transaction.abortable) is not None:
                 connection.abort()
+            if (steps := job._transaction.steps) is not None:
+                for connection in steps.abortable.copy():
+                    connection.abort()
 
     def _abandon(self, call: HandlerCall) -> None:
         allowed = len(self.in_state(ABANDONED)) < self._max_abandoned

@@ -66,9 +66,53 @@ class Ack(Enum):
 NO_ACK, ACK_SENT, ACK_COMMITTED = Ack
 
 
+class Release(Enum):
+    """The progress of the release with which `wait_for` ends a claim."""
+
+    NONE = auto()
+    """The handler holds the job."""
+    SENT = auto()
+    """The job may have been released, so a rejected renewal does not imply a lost lease."""
+    COMMITTED = auto()
+    """The job was released, and the worker has nothing to renew or settle."""
+
+
+NO_RELEASE, RELEASE_SENT, RELEASED = Release
+
+
+class JobWaiting(BaseException):
+    """Ends a handler whose job `wait_for` or `sleep` has released. Do not catch or raise it."""
+
+
+def is_wait(error: BaseException | None) -> bool:
+    """Return whether an exception is JobWaiting, or a group that contains nothing else."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_wait, error.exceptions))
+    return isinstance(error, JobWaiting)
+
+
+@dataclass(slots=True, eq=False)
+class StepState:
+    """What one run of a handler knows about its job's steps and waits."""
+
+    stored: dict[str, tuple[str, str]] | None = None
+    """The outcome and JSON text of each step and wait of earlier runs, once they have been read."""
+    used: dict[str, str | None] = field(default_factory=dict)
+    """The names of this run. A step on the caller's connection has the id of its transaction."""
+    running: set[str] = field(default_factory=set)
+    """The steps that have begun and not ended."""
+    waiting: bool = False
+    """Whether a call of `wait_for` is in progress."""
+    abortable: set[AbortableConnection] = field(default_factory=set)
+    """The connections of the transactional steps in progress."""
+    permanent: list[BaseException] = field(default_factory=list)
+    """The errors that a retry would repeat, and which therefore dead-letter the job."""
+    lock: threading.Lock = field(default_factory=threading.Lock)
+
+
 @dataclass(slots=True, eq=False)
 class TransactionState:
-    """The state of the handler's transaction that acks a job."""
+    """The state of the handler's own calls that ack or release a job."""
 
     setup: ClassVar[bytes] = b""
     """A statement to run before the transaction locks the job's row."""
@@ -82,6 +126,9 @@ class TransactionState:
     """The JSON text of the last call of `set_progress`."""
     retries: bool = True
     """False if the exception that the handler is about to raise must dead-letter the job."""
+    release: Release = NO_RELEASE
+    steps: StepState | None = None
+    """Created by the first step or wait."""
 
     def record(self, ack: Ack) -> None:
         """Set `ack`, unless an earlier transaction has committed."""

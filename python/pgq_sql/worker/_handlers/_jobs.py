@@ -1,12 +1,15 @@
 """The jobs and batches that handlers receive."""
 
+# ruff: noqa: A002
+
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
+from datetime import timedelta
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar, overload
 
 from psycopg import AsyncConnection
 
@@ -19,7 +22,11 @@ from .._runtime._call_timeout import CallTimeout
 from ._frozen import constructor
 from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
 from ._progress import GET_PROGRESS_RELEASE, decode_progress, send_progress, sending_text
+from ._step_calls import run_blocking
+from ._steps import Steps
 from ._transaction import WorkerContext, job_transaction, require_acked, require_context
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +105,71 @@ class RunningJob(HeldJob):
         """
         client, _ = require_context(self._context)
         return client.child_results(self.job_id, conn=self._transaction.conn)
+
+    def step(
+        self, name: str, fn: Callable[[], T], *, type: object = None, conn: Joinable | None = None
+    ) -> T:
+        """Call `fn` and store its result, or return the result that an earlier run has stored.
+
+        Each run may use a name once, but may repeat a step that raised. The result must be a JSON
+        value, or match `type`, which is any annotation that a task accepts. `fn` runs again if the
+        worker fails before the result is stored. Requires schema release 0003.
+
+        With `conn`, the result is stored in that connection's open transaction, which may belong
+        to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
+        the next wait, and roll it back if this method raises.
+        """
+        result: T = run_blocking(Steps(self, self._context).step(name, fn, type, conn))
+        return result
+
+    def transactional_step(
+        self, name: str, fn: Callable[[Connection], T], *, type: object = None
+    ) -> T:
+        """Like `step`, but pass `fn` a connection whose writes commit with the result.
+
+        The writes happen exactly once, and the job is not acked. If the connection fails before
+        the commit, `fn` is called again in a new transaction.
+        """
+        result: T = run_blocking(Steps(self, self._context).transactional_step(name, fn, type))
+        return result
+
+    @overload
+    def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: type[T],
+    ) -> T: ...
+    @overload
+    def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: object = None,
+    ) -> Any: ...
+    def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: object = None,
+    ) -> Any:
+        """Return the value of the signal named `signal`, by default `name`, converted to `type`.
+
+        If the signal has not arrived, this releases the job without using an attempt and ends the
+        handler with JobWaiting. The handler runs again from its start at the signal, or `timeout`
+        after the first call, when this raises SignalTimeout. A batch handler cannot wait.
+        """
+        return run_blocking(Steps(self, self._context).wait_for(name, timeout, signal, type))
+
+    def sleep(self, name: str, duration: timedelta) -> None:
+        """Release the job for `duration`, as `wait_for` does. A signal `name` ends the sleep."""
+        run_blocking(Steps(self, self._context).sleep(name, duration))
 
 
 class Batch(tuple[RunningJob, ...]):
@@ -178,6 +250,84 @@ class AsyncRunningJob(HeldJob):
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
         client, _ = require_context(self._context)
         return await client.child_results(self.job_id, conn=self._transaction.conn)
+
+    @overload
+    async def step(
+        self,
+        name: str,
+        fn: Callable[[], Awaitable[T]],
+        *,
+        type: object = None,
+        conn: AsyncJoinable | None = None,
+    ) -> T: ...
+    @overload
+    async def step(
+        self,
+        name: str,
+        fn: Callable[[], T],
+        *,
+        type: object = None,
+        conn: AsyncJoinable | None = None,
+    ) -> T: ...
+    async def step(
+        self,
+        name: str,
+        fn: Callable[[], Any],
+        *,
+        type: object = None,
+        conn: AsyncJoinable | None = None,
+    ) -> Any:
+        """Run a step, and await the result of `fn` if it is awaitable. See `RunningJob.step`."""
+        result: Any = await Steps(self, self._context).step(name, fn, type, conn)
+        return result
+
+    @overload
+    async def transactional_step(
+        self, name: str, fn: Callable[[AsyncConnection[Any]], Awaitable[T]], *, type: object = None
+    ) -> T: ...
+    @overload
+    async def transactional_step(
+        self, name: str, fn: Callable[[AsyncConnection[Any]], T], *, type: object = None
+    ) -> T: ...
+    async def transactional_step(
+        self, name: str, fn: Callable[[AsyncConnection[Any]], Any], *, type: object = None
+    ) -> Any:
+        """Run a step in a transaction. See `RunningJob.transactional_step`."""
+        result: Any = await Steps(self, self._context).transactional_step(name, fn, type)
+        return result
+
+    @overload
+    async def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: type[T],
+    ) -> T: ...
+    @overload
+    async def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: object = None,
+    ) -> Any: ...
+    async def wait_for(
+        self,
+        name: str,
+        timeout: timedelta | None = None,
+        *,
+        signal: str | None = None,
+        type: object = None,
+    ) -> Any:
+        """Return the value of a signal, once other steps have ended. See `RunningJob.wait_for`."""
+        return await Steps(self, self._context).wait_for(name, timeout, signal, type)
+
+    async def sleep(self, name: str, duration: timedelta) -> None:
+        """Release the job for `duration`. See `RunningJob.sleep`."""
+        await Steps(self, self._context).sleep(name, duration)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):

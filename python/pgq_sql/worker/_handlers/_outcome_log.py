@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from .._runtime._log import log_job
-from ._held_job import ACK_SENT
+from ._held_job import ACK_SENT, RELEASED
 from ._settlements import NOT_COMMITTED, Settlement
 from ._traceback import from_handler
 
@@ -39,6 +39,13 @@ def log_outcome(settlement: Settlement, outcome: str) -> None:
         _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
     elif outcome == "retried":
         _log_failure(logging.WARNING, "will be retried: %s", settlement, reason)
+    elif outcome == "released" and reason and job._transaction.release is RELEASED:
+        _log_failure(
+            logging.WARNING,
+            "the job waits, but its handler did not stop cleanly: %s",
+            settlement,
+            reason,
+        )
     elif outcome == "acked" and settlement.error not in (None, NOT_COMMITTED):
         _log_failure(logging.ERROR, "handler failed after the ack: %s", settlement, reason)
 
@@ -46,6 +53,8 @@ def log_outcome(settlement: Settlement, outcome: str) -> None:
 def _expected_outcome(settlement: Settlement) -> str:
     if settlement.verb == "ack":
         return "acked"
+    if settlement.verb == "release":
+        return "released"
     is_last = settlement.job.attempt >= settlement.job.max_attempts
     return "dead" if is_last or settlement.verb == "dead_letter" else "retried"
 

@@ -9,7 +9,7 @@ from ..._db import _json
 from ...client import AsyncClient, Client
 from ...client._internal import database_of, with_database
 from ...errors import PayloadTooLarge
-from ._held_job import ACK_COMMITTED, HeldJob
+from ._held_job import ACK_COMMITTED, RELEASED, HeldJob
 
 GET_PROGRESS_RELEASE = "0003"
 MAX_BYTES = 65536
@@ -22,6 +22,8 @@ def send_progress(job: HeldJob, client: Client | AsyncClient, value: object) -> 
     """Pass the value to the worker, and return whether the handler still holds the job."""
     text = _encode(client, value)
     if job.lost or job._transaction.ack is ACK_COMMITTED or job._progress is None:
+        return False
+    if job._transaction.release is RELEASED:
         return False
     job._transaction.progress = text
     job._progress.report(job, text)

@@ -14,7 +14,16 @@ from ..._db._statements import JsonText
 from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._error_text import Description, describe, describe_reason, type_name
-from ._held_job import ACK_COMMITTED, MAX_DELAY, NO_ACK, HeldJob, checked_delay
+from ._held_job import (
+    ACK_COMMITTED,
+    MAX_DELAY,
+    NO_ACK,
+    NO_RELEASE,
+    RELEASED,
+    HeldJob,
+    checked_delay,
+    is_wait,
+)
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 Pause: TypeAlias = timedelta | datetime
@@ -193,6 +202,8 @@ def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
 
 
 def _acked(job: HeldJob, result: object) -> Settlement:
+    if job._transaction.release is RELEASED:
+        return Settlement(job, "release", "the handler caught JobWaiting and returned")
     if (ack := job._transaction.ack) is NO_ACK:
         return Settlement(job, "ack", result=result)
     if ack is ACK_COMMITTED:
@@ -214,6 +225,10 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
     options = consumer._for_job(job)
     package = _package_of(getattr(options, "handler", None))
+    if job._transaction.release is RELEASED:
+        if is_wait(error):
+            return Settlement(job, "release")
+        return _failed(job, "release", error, describe(error, package))
     if isinstance(error, PauseGroup):
         return _paused(job, _checked_pause(error.duration, error.until))
     if job._transaction.ack is ACK_COMMITTED:
@@ -230,8 +245,16 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
     retried = job._transaction.retries and not isinstance(error, options.dead_letter_on)
+    if (steps := job._transaction.steps) is not None and _is_among(error, steps.permanent):
+        retried = False
     verb: Verb = "retry" if retried else "dead_letter"
     return _failed(job, verb, error, describe(error, package))
+
+
+def _is_among(error: BaseException, errors: Sequence[BaseException]) -> bool:
+    if isinstance(error, BaseExceptionGroup):
+        return any(_is_among(one, errors) for one in error.exceptions)
+    return any(error is one for one in errors)
 
 
 def _paused(job: HeldJob, pause: Pause) -> Settlement:
@@ -265,6 +288,8 @@ def outcome(settlement: Settlement) -> str:
     if ack is not NO_ACK and (ack is ACK_COMMITTED or response == "gone"):
         # The handler's own transaction acked the job, whatever the worker sent afterwards.
         return "acked"
+    if response == "lost" and settlement.job._transaction.release is not NO_RELEASE:
+        return "released"  # by a call of `wait_for` whose response the handler did not receive
     if response == "retried" and settlement.job.attempt >= settlement.job.max_attempts:
         return "dead"  # the response to a resent retry
     return "lost" if response is None or response == "gone" else response

@@ -13,7 +13,15 @@ from ..._db._conninfo import AnyConnection
 from ...errors import Closed, InvalidState, LeaseLost
 from .._runtime._call_timeout import Call, CallTimeout
 from .._runtime._outage import UNREACHABLE
-from ._held_job import ACK_COMMITTED, ACK_SENT, NO_ACK, HeldJob, TransactionState
+from ._held_job import (
+    ACK_COMMITTED,
+    ACK_SENT,
+    NO_ACK,
+    RELEASED,
+    HeldJob,
+    JobWaiting,
+    TransactionState,
+)
 
 ClientT = TypeVar("ClientT")
 
@@ -47,6 +55,8 @@ def job_transaction(
     if any(job._transaction.abortable is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
         raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
+    for job in jobs:
+        require_not_waiting(job)
     with call_timeout.guard(conn) as call:
         for job in jobs:
             job._transaction.abortable, job._transaction.conn = call.abortable, conn
@@ -54,7 +64,7 @@ def job_transaction(
             # Check after registering, so that a concurrent timeout is either seen here or finds the
             # connection to abort.
             if lost := next((job for job in jobs if job.lost), None):
-                raise _lease_lost(lost, "job.lost was set before the transaction began.")
+                raise lease_lost(lost, "job.lost was set before the transaction began.")
             if snapshot:
                 _defer_progress(jobs, True)
             with ExitStack() as after_commit:
@@ -76,6 +86,13 @@ def _defer_progress(jobs: Iterable[HeldJob], deferred: bool) -> None:
 def _handler_block(
     jobs: Collection[HeldJob], call: Call, conn: AnyConnection, after_commit: ExitStack
 ) -> Iterator[None]:
+    with outside_call_timeout(call, conn):
+        yield
+    after_commit.enter_context(_committing([job._transaction for job in jobs]))
+
+
+@contextmanager
+def outside_call_timeout(call: Call, conn: AnyConnection) -> Iterator[None]:
     """Suspend the call timeout for the handler's block, which must not end the transaction."""
     call.pause()
     try:
@@ -92,7 +109,6 @@ def _handler_block(
             "the handler ended the job's transaction",
             hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
         )
-    after_commit.enter_context(_committing([job._transaction for job in jobs]))
 
 
 @contextmanager
@@ -113,12 +129,20 @@ def _committing(states: Collection[TransactionState]) -> Iterator[None]:
         state.record(ACK_COMMITTED)
 
 
+def require_not_waiting(job: HeldJob) -> None:
+    """Raise JobWaiting again if the handler has caught it and continued."""
+    if job._transaction.release is RELEASED:
+        raise JobWaiting(f"job {job.job_id} was released to wait")
+
+
 def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:
     """Raise LeaseLost, which rolls the transaction back, unless every job was acked."""
     for job, outcome in zip(jobs, outcomes, strict=True):
         if outcome != "acked":
-            raise _lease_lost(job, "The lease ended during the transaction, which must roll back.")
+            require_not_waiting(job)
+            raise lease_lost(job, "The lease ended during the transaction, which must roll back.")
 
 
-def _lease_lost(job: HeldJob, hint: str) -> LeaseLost:
+def lease_lost(job: HeldJob, hint: str) -> LeaseLost:
+    """Return the error for a claim that has ended."""
     return LeaseLost("the lease is lost", detail=f"job {job.job_id}, token {job.token}", hint=hint)

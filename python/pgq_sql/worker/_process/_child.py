@@ -153,7 +153,7 @@ class Parent:
 
 
 class SharedTransactionState(TransactionState):
-    """Tells the parent about an ack before its commit, which would look like a lost lease."""
+    """Tells the parent about an ack or a wait first, because either looks like a lost lease."""
 
     # The statement of a killed child would otherwise run on and keep the job's row locked. A server
     # on Windows rejects the setting.
@@ -165,7 +165,7 @@ class SharedTransactionState(TransactionState):
         self._record = record
 
     def __setattr__(self, name: str, value: object) -> None:
-        shared = name in ("ack", "keep_done")
+        shared = name in ("ack", "keep_done", "release")
         if shared and value != getattr(self, name, value):
             self._record(name, value)
         super().__setattr__(name, value)
