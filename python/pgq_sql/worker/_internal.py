@@ -21,7 +21,7 @@ from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
 from ._handlers import _django
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
-from ._handlers._context import StartContext, adopt
+from ._handlers._context import StartContext, adopt, current_work
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._handlers._django_setup import (
     SETTINGS_VARIABLE,
@@ -31,7 +31,7 @@ from ._handlers._django_setup import (
 )
 from ._handlers._framework_ack import FrameworkAck, result_encoder
 from ._handlers._held_job import ACK_COMMITTED, RELEASED, HeldJob, ids_and_tokens, is_wait
-from ._handlers._invoke import call_async_handler, call_handler, current_work
+from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._progress import sending_text

@@ -8,16 +8,13 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
-from contextvars import ContextVar
 
 from . import _django
 from ._consumers import AnyConsumer, BatchConsumer
+from ._context import current_work
 from ._held_job import HeldJob
 from ._outcome_log import log_failures
 from ._settlements import Settlement, from_exception, from_result, released
-
-current_work: ContextVar[object] = ContextVar("pgq_sql.work")
-"""The job or batch that the running handler has received."""
 
 
 def call_handler(

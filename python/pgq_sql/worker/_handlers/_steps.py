@@ -20,6 +20,7 @@ from ...errors import (
     PgqError,
     SignalTimeout,
 )
+from ._context import current_work
 from ._held_job import (
     NO_ACK,
     NO_RELEASE,
@@ -30,7 +31,6 @@ from ._held_job import (
     StepState,
     checked_delay,
 )
-from ._invoke import current_work
 from ._step_calls import StepCalls, resolved
 from ._step_values import StepValue
 from ._transaction import (
