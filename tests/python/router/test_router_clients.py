@@ -52,6 +52,17 @@ def web(cluster):
         yield web
 
 
+def test_dashboard_shows_a_wait_and_sends_its_signal(web, client, cluster):
+    job_id = client.enqueue("q1").job_id
+    with Client(cluster.shards[1]) as shard:
+        (job,) = shard.claim("q1", "w")
+        shard.wait_for(job_id, job.token, "paid")
+    assert "has no deadline" in web.get(f"/jobs/{job_id}").text
+    form = {"csrf_token": web.cookies["pgq_csrf"], "value": "7"}
+    assert "was delivered" in web.post(f"/jobs/{job_id}/signal?name=paid", data=form).text
+    assert [step.value for step in client.get_steps(job_id)] == [None, 7]
+
+
 def test_dashboard_lists_the_newest_jobs_of_all_shards_first(web, client):
     ids = []
     for queue in ("q2", "q0", "q1", "q0"):
