@@ -659,7 +659,7 @@ comment on column job_step.job_id is 'Id of the job.';
 comment on column job_step.created_at is
   'When the step was saved, the wait began or the signal came.';
 comment on column job_step.sweep_at is
-  'When _sweep_steps next looks for the job. Set on the first step and the first signal.';
+  'When _sweep_steps next looks for the job. Set on at least one row at each depth.';
 comment on column job_step.deadline is 'When the wait times out, or null for never.';
 comment on column job_step.ended_at is 'When outcome was set.';
 comment on column job_step.bytes is 'Size of value as JSON text.';
@@ -5184,6 +5184,52 @@ $$;
 
 comment on function _delete_history is 'Private: deletes up to 100,000 rows that expired before today from a history partition, and returns the number of days that they belonged to.';
 
+-- _delete_steps: deletes the steps, waits and signals of jobs that are no longer stored. It returns
+-- true if it has stopped after n rows; null means no limit.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  _sweep_steps finds a job only through its rows with sweep_at, so these stay until the
+--         job's other rows are gone.
+create or replace function _delete_steps(ids bigint[], n bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  deleted bigint;
+begin
+  if not exists (select from job_step s where s.job_id = any (ids)) then
+    return false;
+  end if;
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x
+    where x.job_id = any (ids) and x.sweep_at is null
+    limit n
+    for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = n then
+    return true;
+  end if;
+  ids := array(
+    select unnest(ids)
+    except
+    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null);
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
+  return false;
+end
+$$;
+
+comment on function _delete_steps is 'Private: deletes the steps, waits and signals of jobs that are no longer stored. It returns true if it has stopped after n rows; null means no limit.';
+
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
 --
@@ -5705,7 +5751,7 @@ declare
   due tid[];
   ids bigint[];
   gone bigint[];
-  deleted bigint;
+  more boolean;
 begin
   select array_agg(x.ctid), array_agg(x.job_id) into due, ids
   from (
@@ -5729,18 +5775,8 @@ begin
   update job_step s
   set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
   where s.ctid = any (due) and s.job_id <> all (gone);
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x
-    where x.job_id = any (gone) and x.sweep_at is null
-    limit 20::bigint * n
-    for update skip locked));
-  get diagnostics deleted = row_count;
-  if deleted = 20::bigint * n then
-    return true;
-  end if;
-  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
-  return cardinality(due) = n;
+  more := _delete_steps(gone, 20::bigint * n);
+  return more or cardinality(due) = n;
 end
 $$;
 
@@ -6186,6 +6222,7 @@ comment on function _job_of_done is 'Private: converts a row of done_job, with i
 --         group order  kept           last           kept              by the new call
 --         expiry       restarts       restarts       kept              by the new call
 --         dedup key    dropped        kept           kept              kept
+--         steps        kept           kept           kept              deleted (_reset_steps)
 --
 --         A move is an import. A replacement takes most columns from the new call, so only its side
 --         rows are reset.
@@ -6283,6 +6320,47 @@ end
 $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
+
+-- _reset_steps: deletes the steps, waits and signals of a job that is being replaced, and returns
+-- the job. If it was waiting, it is due now instead of at the deadline of the wait.
+--
+-- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
+-- Raises: nothing.
+-- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  stamp timestamptz;
+begin
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  delete from job_step s where s.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if replaced.resume_at > stamp then
+      replaced.resume_at := stamp;
+    end if;
+    if replaced.run_at > stamp and isfinite(replaced.run_at) then
+      replaced.run_at := stamp;
+    end if;
+  end if;
+  return replaced;
+end
+$$;
+
+comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
 
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
@@ -8029,7 +8107,7 @@ comment on function _debounce_run_at is 'Private: returns the end of the quiet p
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows.
+-- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -8057,7 +8135,7 @@ begin
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
-  return deleted;
+  return case when deleted.id is not null then _reset_steps(deleted) end;
 end
 $$;
 
@@ -10431,9 +10509,7 @@ begin
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
+  perform _delete_steps(ids, null);
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -10515,12 +10591,12 @@ $$;
 comment on function _finish_jobs is 'Private: cleans up after acked or cancelled jobs and writes their history.';
 
 -- _forward_side_rows: passes the side rows of a deleted job to the new job that succeeds it, which
--- is its dead letter or the replay of a dead letter.
+-- is its dead letter or, with `replay`, the replay of a dead letter.
 --
--- Locks:  none. The rows are copied, because moving them could wait for a sweep.
+-- Locks:  as _forward_steps. Other rows are copied, because moving them could wait for a sweep.
 -- Raises: nothing.
 -- Notes:  Options are not copied; they are part of a dead letter's payload.
-create or replace function _forward_side_rows(old_id bigint, new_id bigint)
+create or replace function _forward_side_rows(old_id bigint, new_id bigint, replay boolean)
 returns void
 language plpgsql
 volatile
@@ -10529,10 +10605,51 @@ as $$
 begin
   perform _copy_errors(old_id, new_id);
   perform _forward_external_ids(old_id, new_id);
+  perform _forward_steps(old_id, new_id, case when replay then -1 else 1 end);
 end
 $$;
 
-comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or the replay of a dead letter.';
+comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or, with `replay`, the replay of a dead letter.';
+
+-- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter (shift 1),
+-- or those of a dead letter to its replay (shift -1).
+--
+-- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
+-- Raises: nothing.
+-- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
+--         moving them could wait for a sweep.
+--         A replay also gets the signals that were sent to the dead letter, unless a wait of the
+--         dead letter has taken them or the dead job had one with the same name.
+create or replace function _forward_steps(old_id bigint, new_id bigint, shift integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if not exists (select from job_step s where s.job_id = old_id) then
+    return;
+  end if;
+  update job_step s
+  set job_id = new_id, depth = s.depth + shift
+  where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select new_id, s.created_at, _now(), s.deadline, s.ended_at, s.bytes,
+    greatest(s.depth + shift, 0), s.is_signal, s.name, s.signal, s.outcome, s.value
+  from job_step s
+  where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
+  order by s.depth desc
+  on conflict do nothing;
+end
+$$;
+
+comment on function _forward_steps is 'Private: passes the steps, waits and signals of a deleted job to its dead letter (shift 1), or those of a dead letter to its replay (shift -1).';
 
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
@@ -10655,7 +10772,7 @@ begin
     perform _schedule_dead_purges(flagged);
   end if;
   for i in 1..cardinality(letter_ids) loop
-    perform _forward_side_rows(old_ids[i], letter_ids[i]);
+    perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
     if sought[width_bucket(old_ids[i], gone)] then
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
@@ -15440,7 +15557,8 @@ comment on function _end_wait is 'Private: records the outcome of a wait, and ma
 -- name is in use.
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
--- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows.
+-- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows;
+--         JQ006 after a downgrade.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -15494,7 +15612,13 @@ begin
     job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
     value)
   on conflict on constraint job_step_pkey do nothing;
-  return found;
+  if not found then
+    return false;
+  elsif schema_version() < '0003' then
+    -- A downgrade that found no steps has committed since this call began.
+    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
+  end if;
+  return true;
 end
 $$;
 
@@ -16315,7 +16439,7 @@ begin
       request.headers := headers;
       job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _forward_side_rows(letter.id, job_id);
+      perform _forward_side_rows(letter.id, job_id, replay => true);
     end if;
     return next;
   end loop;
@@ -16324,7 +16448,8 @@ $$;
 
 comment on function redrive_queue is
   'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
-  'a new job in its original queue. The call is atomic; with dry_run it changes nothing. Returns '
+  'a new job in its original queue, with the steps, waits and signals of the dead job and the '
+  'signals sent to the dead letter. The call is atomic; with dry_run it changes nothing. Returns '
   'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
   'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';
 
@@ -21744,6 +21869,16 @@ begin
   from import_line l, jsonb_populate_record(null::job_error, l.fields) r
   where l.type = 'error';
 
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select _imported_id(r.job_id), r.created_at,
+    case when row_number() over (partition by r.job_id, r.depth) = 1 then _now() end, r.deadline,
+    r.ended_at, coalesce(octet_length((l.fields -> 'value')::text), 0), r.depth, r.is_signal,
+    r.name, r.signal, r.outcome, l.fields -> 'value'
+  from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
+  where l.type = 'step';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -21809,6 +21944,10 @@ begin
     select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
     from import_line l, jsonb_populate_record(null::queue, l.fields) q
     where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
   )
   select l.line, format('the export should have %s records but has %s',
     left(l.fields ->> 'records', 20), records) as message
@@ -21840,6 +21979,17 @@ begin
   where l.type in ('group_setting', 'group_starts')
   group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
   having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
   union all
   select max(v.line), 'the queue has two current versions'
   from versions v
@@ -21975,6 +22125,8 @@ begin
     when 'retention' then
       perform jsonb_populate_record(null::job_retention, given),
         _duration_option(given, 'keep_dead', forever => true);
+    when 'step' then
+      perform _check_step_record(fields);
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else
@@ -21984,6 +22136,50 @@ end
 $$;
 
 comment on function _check_record is 'Private: validates the fields of one export record; see _record_fields.';
+
+-- _check_step_record: validates the export record of a step, wait or signal.
+--
+-- Locks:  none.
+-- Raises: 22023, or the error of a failed conversion.
+-- Notes:  The limits for all rows of a job are not checked, because a stored job can exceed them;
+--         see _insert_step and _forward_steps.
+create or replace function _check_step_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s constant job_step := jsonb_populate_record(null::job_step, fields - 'value');
+  is_wait constant boolean := s.signal is not null;
+  problem text;
+begin
+  perform _check_step_name('name', s.name), _check_step_name('signal', coalesce(s.signal, s.name));
+  problem := case
+    when s.depth not between 0 and 1000000 then '"depth" must be between 0 and 1000000'
+    when not isfinite(s.created_at) then '"created_at" must be finite'
+    when not isfinite(s.ended_at) then '"ended_at" must be finite'
+    when not isfinite(s.deadline) then '"deadline" must be finite'
+    when is_wait and s.is_signal then '"signal" is only for a wait'
+    when not is_wait and s.deadline is not null then '"deadline" is only for a wait'
+    when is_wait and fields ? 'value' then '"value" is only for a step or signal'
+    when not is_wait and not fields ? 'value' then '"value" is missing'
+    when octet_length((fields -> 'value')::text) > 1048576 then '"value" exceeds 1048576 bytes'
+    when is_wait and s.outcome not in ('signalled', 'timed out')
+      then '"outcome" of a wait must be signalled or timed out'
+    when s.is_signal and s.outcome <> 'delivered' then '"outcome" of a signal must be delivered'
+    when not (is_wait or s.is_signal) and s.outcome is not null
+      then '"outcome" is only for a wait or signal'
+    when (s.outcome is null) <> (s.ended_at is null) then '"ended_at" must accompany "outcome"'
+  end;
+  if problem is not null then
+    raise exception 'field %', problem using errcode = '22023';
+  end if;
+  perform _check_duration('the time until "deadline"', greatest(s.deadline - _now(), '0'));
+end
+$$;
+
+comment on function _check_step_record is 'Private: validates the export record of a step, wait or signal.';
 
 -- _export_records: returns the records of the given queues, without the header and the end record.
 --
@@ -22150,6 +22346,13 @@ begin
   cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
   where x.outcome is distinct from 'acked'
   order by r.job_id;
+
+  return query
+  select (_to_record('step', null, to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  order by s.job_id, s.depth, s.is_signal, s.name;
 
   return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
@@ -22662,6 +22865,7 @@ begin
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
       ('retention', null, '{job_id,keep_dead}'),
+      ('step', 'job_step', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -22669,7 +22873,7 @@ begin
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
-    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at')
+    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at', 'bytes')
   where t.name = type
   group by t.added;
   if not found then
@@ -22955,7 +23159,8 @@ comment on function _check_move is 'Private: returns the ids of queues that can 
 -- Raises: as drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
---         or restored since may exist only here, so it stays as a dead job; `kept` counts these.
+--         or restored since, or has got a step or signal, may exist in this form only here. It
+--         stays as a dead job; `kept` counts these.
 --         new_shard is null if the move is being undone.
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
@@ -23163,18 +23368,21 @@ comment on function _job_digest is 'Private: returns a hash by which a move reco
 -- Locks:  the rows of schedule, dead_job and job.
 -- Raises: nothing.
 -- Notes:  A tick that fired after this call would be missing from the copy.
+--         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
 returns table (job_id bigint, digest bigint)
 language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  ids bigint[];
+  digests bigint[];
 begin
   perform from schedule s
   where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
   order by s.name
   for update;
-  return query
   with dead as (
     select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
     from dead_job d
@@ -23189,7 +23397,9 @@ begin
     order by j.id
     for update of j
   )
-  table dead union all table live;
+  select array_agg(u.id), array_agg(u.hash) into ids, digests
+  from (table dead union all table live) u (id, hash);
+  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;
 
@@ -23219,6 +23429,34 @@ end
 $$;
 
 comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
+
+-- _steps_digest: returns a hash of a job's steps, waits and signals, or 0 if it has none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Values are left out, because they never change. As with _job_digest, later releases must
+--         compute the same hashes.
+create or replace function _steps_digest(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
+    )), 0)
+    from job_step s
+    where s.job_id = _steps_digest.job_id);
+end
+$$;
+
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, waits and signals, or 0 if it has none.';
 
 -- job_moved_to: returns the shard to which a job has moved.
 --

@@ -26,7 +26,7 @@ comment on column job_step.job_id is 'Id of the job.';
 comment on column job_step.created_at is
   'When the step was saved, the wait began or the signal came.';
 comment on column job_step.sweep_at is
-  'When _sweep_steps next looks for the job. Set on the first step and the first signal.';
+  'When _sweep_steps next looks for the job. Set on at least one row at each depth.';
 comment on column job_step.deadline is 'When the wait times out, or null for never.';
 comment on column job_step.ended_at is 'When outcome was set.';
 comment on column job_step.bytes is 'Size of value as JSON text.';

@@ -11,7 +11,7 @@ import pytest
 # These tables have no size limit, so no call may scan them in full.
 GROWING = frozenset(
     {"job", "link", "dead_job", "done_job", "dedup", "mark", "lane", "subscription"}
-    | {"remote_subscription"}
+    | {"remote_subscription", "job_step"}
 )
 # The conditions that must appear in each index's Index Cond, rather than in a filter.
 BOUNDS = {
@@ -21,6 +21,8 @@ BOUNDS = {
     "job_line": ("((lane_id >> 16) = ", "(group_key = ", "(turn "),
     "job_place": ("((lane_id >> 16) = ", "(group_key = "),
     "job_waits": ("(waits_for = ",),
+    "job_step_pkey": ("(job_id = ",),
+    "job_step_sweep": ("(sweep_at <= ",),
     "mark_pkey": ("(lane_id = ",),
     "lane_id": ("(id >= ", "(id <= "),
     "dead_job_pkey": ("(id = ",),

@@ -21,6 +21,7 @@ SQLSTATES = frozenset(
         "42501",  # not allowed
         "0A000",  # server too old
         "25001",  # needs a READ COMMITTED transaction
+        "54000",  # too many steps or signals
     }
 )
 

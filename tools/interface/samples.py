@@ -75,6 +75,16 @@ JOBS = r"""
     from unnest('{paused,paused,slow,slow}'::text[]) k;
     select ack(job_id, token) from claim('tenants', 'w', 4);
 
+    -- A job with a step, each kind of wait and a stored signal, and a dead letter that has a step.
+    select create_queue('steps', dead_letter_queue => 'letters');
+    select signal(job_id, 'paid', '{"by": null}'), signal(job_id, 'later')
+    from enqueue('steps', '"waiting"');
+    select save_step(job_id, token, 'charge', '{"id": 7}'), wait_for(job_id, token, 'paid'),
+      wait_for(job_id, token, 'nap', '0'), wait_for(job_id, token, 'ask', '36500 days', 'approved')
+    from claim('steps', 'w');
+    select enqueue('steps', '"letter with a step"');
+    select save_step(job_id, token, 'charge'), dead_letter(job_id, token) from claim('steps', 'w');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

@@ -300,6 +300,16 @@ begin
   from import_line l, jsonb_populate_record(null::job_error, l.fields) r
   where l.type = 'error';
 
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select _imported_id(r.job_id), r.created_at,
+    case when row_number() over (partition by r.job_id, r.depth) = 1 then _now() end, r.deadline,
+    r.ended_at, coalesce(octet_length((l.fields -> 'value')::text), 0), r.depth, r.is_signal,
+    r.name, r.signal, r.outcome, l.fields -> 'value'
+  from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
+  where l.type = 'step';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -1056,6 +1066,10 @@ begin
     select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
     from import_line l, jsonb_populate_record(null::queue, l.fields) q
     where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
   )
   select l.line, format('the export should have %s records but has %s',
     left(l.fields ->> 'records', 20), records) as message
@@ -1087,6 +1101,17 @@ begin
   where l.type in ('group_setting', 'group_starts')
   group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
   having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
   union all
   select max(v.line), 'the queue has two current versions'
   from versions v
@@ -1482,6 +1507,8 @@ begin
     when 'retention' then
       perform jsonb_populate_record(null::job_retention, given),
         _duration_option(given, 'keep_dead', forever => true);
+    when 'step' then
+      perform _check_step_record(fields);
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else
@@ -1578,6 +1605,44 @@ end
 $$;
 
 comment on function _check_step_name is 'Private: rejects a null, empty or oversized name of a step, wait or signal.';
+
+create or replace function _check_step_record(fields jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s constant job_step := jsonb_populate_record(null::job_step, fields - 'value');
+  is_wait constant boolean := s.signal is not null;
+  problem text;
+begin
+  perform _check_step_name('name', s.name), _check_step_name('signal', coalesce(s.signal, s.name));
+  problem := case
+    when s.depth not between 0 and 1000000 then '"depth" must be between 0 and 1000000'
+    when not isfinite(s.created_at) then '"created_at" must be finite'
+    when not isfinite(s.ended_at) then '"ended_at" must be finite'
+    when not isfinite(s.deadline) then '"deadline" must be finite'
+    when is_wait and s.is_signal then '"signal" is only for a wait'
+    when not is_wait and s.deadline is not null then '"deadline" is only for a wait'
+    when is_wait and fields ? 'value' then '"value" is only for a step or signal'
+    when not is_wait and not fields ? 'value' then '"value" is missing'
+    when octet_length((fields -> 'value')::text) > 1048576 then '"value" exceeds 1048576 bytes'
+    when is_wait and s.outcome not in ('signalled', 'timed out')
+      then '"outcome" of a wait must be signalled or timed out'
+    when s.is_signal and s.outcome <> 'delivered' then '"outcome" of a signal must be delivered'
+    when not (is_wait or s.is_signal) and s.outcome is not null
+      then '"outcome" is only for a wait or signal'
+    when (s.outcome is null) <> (s.ended_at is null) then '"ended_at" must accompany "outcome"'
+  end;
+  if problem is not null then
+    raise exception 'field %', problem using errcode = '22023';
+  end if;
+  perform _check_duration('the time until "deadline"', greatest(s.deadline - _now(), '0'));
+end
+$$;
+
+comment on function _check_step_record is 'Private: validates the export record of a step, wait or signal.';
 
 create or replace function _checked_request(r job_request)
 returns job_request
@@ -2225,7 +2290,7 @@ begin
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
-  return deleted;
+  return case when deleted.id is not null then _reset_steps(deleted) end;
 end
 $$;
 
@@ -2441,9 +2506,7 @@ begin
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
+  perform _delete_steps(ids, null);
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -2451,6 +2514,45 @@ end
 $$;
 
 comment on function _delete_side_rows is 'Private: deletes the side rows of jobs that are no longer stored in any table.';
+
+create or replace function _delete_steps(ids bigint[], n bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  deleted bigint;
+begin
+  if not exists (select from job_step s where s.job_id = any (ids)) then
+    return false;
+  end if;
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x
+    where x.job_id = any (ids) and x.sweep_at is null
+    limit n
+    for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = n then
+    return true;
+  end if;
+  ids := array(
+    select unnest(ids)
+    except
+    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null);
+  delete from job_step s
+  where s.ctid = any (array(
+    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
+  return false;
+end
+$$;
+
+comment on function _delete_steps is 'Private: deletes the steps, waits and signals of jobs that are no longer stored. It returns true if it has stopped after n rows; null means no limit.';
 
 create or replace function _end_wait(job_id bigint, name text, signal text, outcome text)
 returns boolean
@@ -3332,6 +3434,13 @@ begin
   order by r.job_id;
 
   return query
+  select (_to_record('step', null, to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
   from _exported_jobs(queue_ids, clock) x
@@ -3768,7 +3877,7 @@ $$;
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
 
-create or replace function _forward_side_rows(old_id bigint, new_id bigint)
+create or replace function _forward_side_rows(old_id bigint, new_id bigint, replay boolean)
 returns void
 language plpgsql
 volatile
@@ -3777,10 +3886,42 @@ as $$
 begin
   perform _copy_errors(old_id, new_id);
   perform _forward_external_ids(old_id, new_id);
+  perform _forward_steps(old_id, new_id, case when replay then -1 else 1 end);
 end
 $$;
 
-comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or the replay of a dead letter.';
+comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or, with `replay`, the replay of a dead letter.';
+
+create or replace function _forward_steps(old_id bigint, new_id bigint, shift integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if not exists (select from job_step s where s.job_id = old_id) then
+    return;
+  end if;
+  update job_step s
+  set job_id = new_id, depth = s.depth + shift
+  where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select new_id, s.created_at, _now(), s.deadline, s.ended_at, s.bytes,
+    greatest(s.depth + shift, 0), s.is_signal, s.name, s.signal, s.outcome, s.value
+  from job_step s
+  where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
+  order by s.depth desc
+  on conflict do nothing;
+end
+$$;
+
+comment on function _forward_steps is 'Private: passes the steps, waits and signals of a deleted job to its dead letter (shift 1), or those of a dead letter to its replay (shift -1).';
 
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
@@ -5108,7 +5249,13 @@ begin
     job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
     value)
   on conflict on constraint job_step_pkey do nothing;
-  return found;
+  if not found then
+    return false;
+  elsif schema_version() < '0003' then
+    -- A downgrade that found no steps has committed since this call began.
+    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
+  end if;
+  return true;
 end
 $$;
 
@@ -5732,12 +5879,14 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  ids bigint[];
+  digests bigint[];
 begin
   perform from schedule s
   where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
   order by s.name
   for update;
-  return query
   with dead as (
     select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
     from dead_job d
@@ -5752,7 +5901,9 @@ begin
     order by j.id
     for update of j
   )
-  table dead union all table live;
+  select array_agg(u.id), array_agg(u.hash) into ids, digests
+  from (table dead union all table live) u (id, hash);
+  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;
 
@@ -6172,7 +6323,7 @@ begin
     perform _schedule_dead_purges(flagged);
   end if;
   for i in 1..cardinality(letter_ids) loop
-    perform _forward_side_rows(old_ids[i], letter_ids[i]);
+    perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
     if sought[width_bucket(old_ids[i], gone)] then
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
@@ -7484,6 +7635,7 @@ begin
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
       ('retention', null, '{job_id,keep_dead}'),
+      ('step', 'job_step', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -7491,7 +7643,7 @@ begin
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
-    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at')
+    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at', 'bytes')
   where t.name = type
   group by t.added;
   if not found then
@@ -8129,6 +8281,41 @@ end
 $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
+
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  stamp timestamptz;
+begin
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  delete from job_step s where s.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if replaced.resume_at > stamp then
+      replaced.resume_at := stamp;
+    end if;
+    if replaced.run_at > stamp and isfinite(replaced.run_at) then
+      replaced.run_at := stamp;
+    end if;
+  end if;
+  return replaced;
+end
+$$;
+
+comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
 
 create or replace function _resolve_key(
   target queue,
@@ -9714,6 +9901,28 @@ $$;
 
 comment on function _start_of_done is 'Private: returns the start of the attempt in which a done or cancelled job ended, or null.';
 
+create or replace function _steps_digest(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
+    )), 0)
+    from job_step s
+    where s.job_id = _steps_digest.job_id);
+end
+$$;
+
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, waits and signals, or 0 if it has none.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -10517,7 +10726,7 @@ declare
   due tid[];
   ids bigint[];
   gone bigint[];
-  deleted bigint;
+  more boolean;
 begin
   select array_agg(x.ctid), array_agg(x.job_id) into due, ids
   from (
@@ -10541,18 +10750,8 @@ begin
   update job_step s
   set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
   where s.ctid = any (due) and s.job_id <> all (gone);
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x
-    where x.job_id = any (gone) and x.sweep_at is null
-    limit 20::bigint * n
-    for update skip locked));
-  get diagnostics deleted = row_count;
-  if deleted = 20::bigint * n then
-    return true;
-  end if;
-  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
-  return cardinality(due) = n;
+  more := _delete_steps(gone, 20::bigint * n);
+  return more or cardinality(due) = n;
 end
 $$;
 
@@ -13648,12 +13847,19 @@ begin
       request.headers := headers;
       job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _forward_side_rows(letter.id, job_id);
+      perform _forward_side_rows(letter.id, job_id, replay => true);
     end if;
     return next;
   end loop;
 end
 $$;
+
+comment on function redrive_queue is
+  'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
+  'a new job in its original queue, with the steps, waits and signals of the dead job and the '
+  'signals sent to the dead letter. The call is atomic; with dry_run it changes nothing. Returns '
+  'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
+  'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';
 
 create or replace function reschedule(
   job_id bigint,
@@ -14927,7 +15133,7 @@ comment on column job_step.outcome is
 comment on column job_step.signal is 'Name of the signal that ends the wait. Null for other rows.';
 
 comment on column job_step.sweep_at is
-  'When _sweep_steps next looks for the job. Set on the first step and the first signal.';
+  'When _sweep_steps next looks for the job. Set on at least one row at each depth.';
 
 comment on column job_step.value is 'Result of the step or value of the signal. Null for a wait.';
 

@@ -4,7 +4,29 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {passed_over, comment},
     {access_grant, share row exclusive}, {remote_subscriptions, view},
-    {group_settings, view}, {queue_options, comment}}');
+    {group_settings, view}, {queue_options, comment}, {job_step, share row exclusive}}');
+end $$;
+
+-- Release 0002 could not wake a waiting job, and a job that ran again would repeat its steps.
+do $$
+declare
+  jobs bigint;
+  example bigint;
+begin
+  select count(*), min(s.job_id) into jobs, example
+  from (select distinct job_id from job_step) s
+  where exists (select from job j where j.id = s.job_id)
+    or exists (select from dead_job d where d.id = s.job_id)
+    or exists (
+      select from done_job d
+      where d.id = s.job_id and d.outcome = 'cancelled' and d.keep_until > _now());
+  if jobs > 0 and current_setting('pgq_install.removing') = 'off' then
+    raise exception 'cannot downgrade while jobs that can still run have steps, waits or signals'
+      using errcode = 'JQ004',
+        detail = format('%s live, dead or cancelled jobs, such as job %s', jobs, example),
+        hint = 'Let them finish, or cancel them. Then remove the dead ones with discard_dead and '
+          'the cancelled ones with discard_done.';
+  end if;
 end $$;
 
 -- Release 0002 has no value for an unlimited group.

@@ -175,8 +175,9 @@ class _Cluster:
             _journal.end(router, entry.id)
         if kept:
             self.warn(
-                f"jobs were added or replaced on shard {other} after the move was interrupted"
-                f' ({kept}). They remain there as dead jobs with the reason "queue dropped". Those'
+                f"jobs were added or replaced on shard {other} after the move was interrupted,"
+                f" or got a step or signal there ({kept})."
+                ' They remain there as dead jobs with the reason "queue dropped". Those'
                 " of schedules, and those published through the router, can be duplicates of jobs"
                 f" on shard {home}, so check them before you redrive them."
             )

@@ -95,7 +95,7 @@ begin
       request.headers := headers;
       job_id := (_insert_job(origin, request)).job_id;
       perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _forward_side_rows(letter.id, job_id);
+      perform _forward_side_rows(letter.id, job_id, replay => true);
     end if;
     return next;
   end loop;
@@ -104,6 +104,7 @@ $$;
 
 comment on function redrive_queue is
   'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
-  'a new job in its original queue. The call is atomic; with dry_run it changes nothing. Returns '
+  'a new job in its original queue, with the steps, waits and signals of the dead job and the '
+  'signals sent to the dead letter. The call is atomic; with dry_run it changes nothing. Returns '
   'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
   'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';

@@ -1,7 +1,7 @@
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
 --
--- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows.
+-- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -29,6 +29,6 @@ begin
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
   end if;
-  return deleted;
+  return case when deleted.id is not null then _reset_steps(deleted) end;
 end
 $$;

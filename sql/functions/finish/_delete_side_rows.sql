@@ -33,9 +33,7 @@ begin
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
+  perform _delete_steps(ids, null);
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));

@@ -1,10 +1,10 @@
 -- _forward_side_rows: passes the side rows of a deleted job to the new job that succeeds it, which
--- is its dead letter or the replay of a dead letter.
+-- is its dead letter or, with `replay`, the replay of a dead letter.
 --
--- Locks:  none. The rows are copied, because moving them could wait for a sweep.
+-- Locks:  as _forward_steps. Other rows are copied, because moving them could wait for a sweep.
 -- Raises: nothing.
 -- Notes:  Options are not copied; they are part of a dead letter's payload.
-create or replace function _forward_side_rows(old_id bigint, new_id bigint)
+create or replace function _forward_side_rows(old_id bigint, new_id bigint, replay boolean)
 returns void
 language plpgsql
 volatile
@@ -13,5 +13,6 @@ as $$
 begin
   perform _copy_errors(old_id, new_id);
   perform _forward_external_ids(old_id, new_id);
+  perform _forward_steps(old_id, new_id, case when replay then -1 else 1 end);
 end
 $$;

@@ -119,7 +119,7 @@ begin
     perform _schedule_dead_purges(flagged);
   end if;
   for i in 1..cardinality(letter_ids) loop
-    perform _forward_side_rows(old_ids[i], letter_ids[i]);
+    perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
     if sought[width_bucket(old_ids[i], gone)] then
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);

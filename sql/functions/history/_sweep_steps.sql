@@ -21,7 +21,7 @@ declare
   due tid[];
   ids bigint[];
   gone bigint[];
-  deleted bigint;
+  more boolean;
 begin
   select array_agg(x.ctid), array_agg(x.job_id) into due, ids
   from (
@@ -45,17 +45,7 @@ begin
   update job_step s
   set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
   where s.ctid = any (due) and s.job_id <> all (gone);
-  delete from job_step s
-  where s.ctid = any (array(
-    select x.ctid from job_step x
-    where x.job_id = any (gone) and x.sweep_at is null
-    limit 20::bigint * n
-    for update skip locked));
-  get diagnostics deleted = row_count;
-  if deleted = 20::bigint * n then
-    return true;
-  end if;
-  delete from job_step s where s.ctid = any (due) and s.job_id = any (gone);
-  return cardinality(due) = n;
+  more := _delete_steps(gone, 20::bigint * n);
+  return more or cardinality(due) = n;
 end
 $$;

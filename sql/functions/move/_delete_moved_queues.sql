@@ -5,7 +5,8 @@
 -- Raises: as drop_queue.
 -- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
 --         counts the live and dead jobs that still have one of them. A job that was added, replaced
---         or restored since may exist only here, so it stays as a dead job; `kept` counts these.
+--         or restored since, or has got a step or signal, may exist in this form only here. It
+--         stays as a dead job; `kept` counts these.
 --         new_shard is null if the move is being undone.
 create or replace function _delete_moved_queues(
   queue_ids bigint[],

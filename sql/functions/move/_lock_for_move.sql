@@ -3,18 +3,21 @@
 -- Locks:  the rows of schedule, dead_job and job.
 -- Raises: nothing.
 -- Notes:  A tick that fired after this call would be missing from the copy.
+--         The steps are read in a new statement, which sees a signal that the locks waited for.
 create or replace function _lock_for_move(queue_ids bigint[])
 returns table (job_id bigint, digest bigint)
 language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  ids bigint[];
+  digests bigint[];
 begin
   perform from schedule s
   where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
   order by s.name
   for update;
-  return query
   with dead as (
     select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
     from dead_job d
@@ -29,6 +32,8 @@ begin
     order by j.id
     for update of j
   )
-  table dead union all table live;
+  select array_agg(u.id), array_agg(u.hash) into ids, digests
+  from (table dead union all table live) u (id, hash);
+  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
 end
 $$;

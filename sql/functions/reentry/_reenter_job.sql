@@ -16,6 +16,7 @@
 --         group order  kept           last           kept              by the new call
 --         expiry       restarts       restarts       kept              by the new call
 --         dedup key    dropped        kept           kept              kept
+--         steps        kept           kept           kept              deleted (_reset_steps)
 --
 --         A move is an import. A replacement takes most columns from the new call, so only its side
 --         rows are reset.

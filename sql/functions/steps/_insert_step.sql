@@ -2,7 +2,8 @@
 -- name is in use.
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
--- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows.
+-- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows;
+--         JQ006 after a downgrade.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -56,6 +57,12 @@ begin
     job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
     value)
   on conflict on constraint job_step_pkey do nothing;
-  return found;
+  if not found then
+    return false;
+  elsif schema_version() < '0003' then
+    -- A downgrade that found no steps has committed since this call began.
+    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
+  end if;
+  return true;
 end
 $$;

@@ -75,6 +75,16 @@ begin
   from import_line l, jsonb_populate_record(null::job_error, l.fields) r
   where l.type = 'error';
 
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select _imported_id(r.job_id), r.created_at,
+    case when row_number() over (partition by r.job_id, r.depth) = 1 then _now() end, r.deadline,
+    r.ended_at, coalesce(octet_length((l.fields -> 'value')::text), 0), r.depth, r.is_signal,
+    r.name, r.signal, r.outcome, l.fields -> 'value'
+  from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
+  where l.type = 'step';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'

@@ -16,6 +16,10 @@ begin
     select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
     from import_line l, jsonb_populate_record(null::queue, l.fields) q
     where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
   )
   select l.line, format('the export should have %s records but has %s',
     left(l.fields ->> 'records', 20), records) as message
@@ -47,6 +51,17 @@ begin
   where l.type in ('group_setting', 'group_starts')
   group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
   having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
   union all
   select max(v.line), 'the queue has two current versions'
   from versions v

@@ -99,6 +99,8 @@ begin
     when 'retention' then
       perform jsonb_populate_record(null::job_retention, given),
         _duration_option(given, 'keep_dead', forever => true);
+    when 'step' then
+      perform _check_step_record(fields);
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else

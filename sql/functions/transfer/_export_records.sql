@@ -165,6 +165,13 @@ begin
   order by r.job_id;
 
   return query
+  select (_to_record('step', null, to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
   from _exported_jobs(queue_ids, clock) x

@@ -24,6 +24,7 @@ begin
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
       ('retention', null, '{job_id,keep_dead}'),
+      ('step', 'job_step', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -31,7 +32,7 @@ begin
       ('end', null, '{records,omitted}')
   ) t (name, relation, added)
   left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
-    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at')
+    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at', 'bytes')
   where t.name = type
   group by t.added;
   if not found then

@@ -75,6 +75,8 @@ class Expected:
     whole_tree: bool = False
     """The operation applied to the job's parent too."""
     rescheduled: bool = False
+    waited: bool = False
+    """The job has waited for a signal, which frees its slot in a group with several."""
     retry_due: datetime | None = None
     """The job has ended, and its last attempt was due at this time."""
 

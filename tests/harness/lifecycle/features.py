@@ -18,6 +18,8 @@ class Feature:
     """The outcome of an enqueue that tries to replace the job, or None if it is rejected."""
     rest_of_batch = ""
     """The payloads that claim_group returns after the job."""
+    waits = False
+    """The job waits for a signal."""
 
     def __init__(self, queue=None, **job):
         self.queue, self.job = queue or {}, job
@@ -133,7 +135,8 @@ class Group(Feature):
             assert cell.add(payload, **self.job) == "inserted"
 
     def order(self, expected):
-        if expected.fate in ("removed", "restored") or expected.left_its_position:
+        rejoined = expected.left_its_position or (expected.waited and self.limit > 1)
+        if expected.fate in ("removed", "restored") or rejoined:
             return "abcx" * expected.live
         return "x" * expected.live + "abc"
 
@@ -481,6 +484,66 @@ class DeadRetained(Feature):
                 assert bool(cell.job()) == stored
 
 
+class Stepped(Feature):
+    """A saved step stays with the job until the job is replaced."""
+
+    def after_enqueue(self, cell):
+        (job,) = cell.client.claim(cell.q, "worker")
+        for name in ("charge", "ship"):
+            cell.client.save_step(job.job_id, job.token, name, {name: None})
+        self.leave(cell, job)
+        cell.expected.run_at = cell.job().run_at
+
+    def leave(self, cell, job):
+        assert cell.client.release(job.job_id, job.token) == "released"
+
+    def check(self, cell, expected):
+        if letter := cell.letter():
+            assert cell.client.get_steps(letter.job_id) == []
+        elif job := cell.job():
+            steps = {step.name: step.value for step in cell.client.get_steps(job.job_id)}
+            for name in ("charge", "ship"):
+                assert steps.get(name) == (None if expected.fate == "replaced" else {name: None})
+        super().check(cell, expected)
+
+
+class Signalled(Feature):
+    """A signal that precedes its wait stays with the job until the job is replaced."""
+
+    def after_enqueue(self, cell):
+        assert cell.client.signal(cell.job().job_id, "approval", [None]) == "stored"
+
+    def check(self, cell, expected):
+        if expected.live:
+            cell.advance(MINUTE)
+            (job,) = cell.client.claim(cell.q, "worker")
+            query = "select outcome, value from pgq_sql.wait_for(%s, %s, 'approval', '0')"
+            ended = ("timed out", None) if expected.fate == "replaced" else ("signalled", [None])
+            assert cell.rows(query, job.job_id, job.token) == [ended]
+
+
+class WaitingForSignal(Stepped):
+    """The job wakes on its signal. A replacement does not wait."""
+
+    waits = True
+
+    def leave(self, cell, job):
+        assert cell.client.wait_for(job.job_id, job.token, "approval").outcome == "waiting"
+
+    def before_claim(self, cell):
+        assert cell.client.promote(cell.job().job_id) == "promoted"
+        cell.expected.run_at = cell.now
+
+    def check(self, cell, expected):
+        if expected.live and expected.fate != "replaced":
+            assert cell.client.signal(cell.job().job_id, "approval", 7) == "delivered"
+            (job,) = cell.client.claim(cell.q, "worker")
+            wait = cell.client.wait_for(job.job_id, job.token, "approval")
+            assert (wait.outcome, wait.value) == ("signalled", 7)
+            super().leave(cell, job)
+        super().check(cell, expected)
+
+
 FEATURES = {
     "plain": Feature(),
     "settings": Settings(
@@ -539,6 +602,11 @@ FEATURES = {
     "job run limit": RunLimit(max_run_time=RunLimit.lease),
     "queue run limit": RunLimit({"max_run_time": RunLimit.lease}),
     "crash isolation": Crashed(),
+    "steps": Stepped(),
+    "stored signal": Signalled(),
+    "waiting for a signal": WaitingForSignal(),
+    "waiting in a group": WaitingForSignal(group_key="g"),
+    "waiting with a dead-letter queue": WaitingForSignal({"dead_letter_queue": True}),
     "queue retention": Retained({"keep_done": HOUR, "keep_dead": HOUR}),
     "shorter keep_dead": DeadRetained(keep_dead=HOUR),
     "longer keep_dead": DeadRetained({"keep_dead": HOUR}, keep_dead=DAY),

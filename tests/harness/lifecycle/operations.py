@@ -103,6 +103,25 @@ def release(cell, how):
     cell.expected.run_at = None
 
 
+@operation("wait and signal", "save_step wait_for signal", slow=True)
+def wait_and_signal(cell):
+    job = cell.claim()
+    assert cell.client.save_step(job.job_id, job.token, "first", 1).outcome == "saved"
+    assert cell.client.wait_for(job.job_id, job.token, "go").outcome == "waiting"
+    cell.advance(SECOND)
+    assert cell.client.signal(job.job_id, "go") == "delivered"
+    cell.expected.attempt -= 1
+    cell.expected.run_at, cell.expected.waited = cell.now, True
+
+
+@operation("early signal", "signal_by_external_id", job={"external_id": "e"}, slow=True)
+def early_signal(cell):
+    before = cell.job()
+    sent = cell.client.signal_by_external_id(cell.q, "e", "go")
+    assert (sent.job_id, sent.outcome) == (before.job_id, "stored")
+    assert cell.job() == before
+
+
 def let_lease_expire(cell):
     job = cell.claim()
     cell.advance(job.lease_until - cell.now + 5 * SECOND)
@@ -277,6 +296,8 @@ def replace(cell):
         return
     if cell.feature.due(cell.now) > cell.now:
         cell.expected.run_at = cell.feature.due(cell.now)
+    if cell.feature.waits:  # The holder of a group's slot keeps its position.
+        cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else cell.now
     if options["dedup_mode"] == "replace":
         cell.expected.enqueued_at = cell.now
     if "depends_on" in options:

@@ -161,6 +161,20 @@ def test_recovery_keeps_jobs_that_reused_an_id_on_the_stale_shard(cluster, stale
     assert state(cluster, 3 - stale)[0] == ['"old"', '"debounced"', '"unchanged"']
 
 
+def test_recovery_keeps_a_job_that_was_signalled_on_the_stale_shard(cluster):
+    cluster.place("q", 1)
+    with Client(cluster.shards[1]) as old:
+        ids = [old.enqueue("q", payload).job_id for payload in ("signalled", "unchanged")]
+        for job_id in ids:
+            old.signal(job_id, "before")
+        with killed_at(deletion_on(cluster, 1)), pytest.raises(Killed):
+            router.move(cluster.dsn, ["q"], 2)
+        assert old.signal(ids[0], "after", 7) == "stored"
+        (recovered,) = router.recover(cluster.dsn)
+        assert (recovered.dead_jobs, state(cluster, 1)[4]) == (1, ['"signalled"'])
+        assert [step.name for step in old.get_steps(ids[0])] == ["before", "after"]
+
+
 def test_both_releases_compute_the_same_digests(conn):
     conn.execute(
         """set search_path = pgq_sql; select create_queue('q');

@@ -56,6 +56,8 @@ BACKGROUND = [
     f"select alter_queue(name, dead_letter_queue => 'o1') from {OTHERS} where name <> 'o1'",
     f"select set_group_limits(name, 'g', 2, 10), pause_group(name, 'h') from {OTHERS}",
     f"select pause_group('q', name) from {OTHERS}",
+    """select signal(j.id, 's' || g) from job j, generate_series(1, 2) g
+        where j.dedup_key = 'k'""",
     "insert into passed_over (queue_id, group_key) select id, 'g' from queue where name ~ '^o'",
     f"select enqueue_many('q', {ONES.format('2 * {size}')}, array_fill(1, array[2 * {{size}}]))",
     f"{FAIL} from claim('q', 'w', 2 * {{size}})",
@@ -138,6 +140,11 @@ CALLS = {
         name: f"{name}({LEASES})"
         for name in ["ack_many", "retry_many", "dead_letter_many", "release_many", "heartbeat_many"]
     },
+    "save_step": f"save_step({LEASE}, 'step', '1')",
+    "wait_for": f"wait_for({LEASE}, 'wait')",
+    "signal": ["signal({scheduled}, 'signal')", "signal({dead}, 'signal')"],
+    "signal_by_external_id": "signal_by_external_id('q', 'x', 'signal')",
+    "get_steps": "get_steps({scheduled})",
     "sweep": "sweep(10)",
     "sweep_queue": [
         "sweep_queue('idle', 10)",

@@ -118,7 +118,8 @@ def admin(admin):
     admin.execute("select pgq_sql.create_queue('kept', keep_done => '7 days')")
     admin.execute("select pgq_sql.create_queue('origin', dead_letter_queue => 'letters')")
     admin.execute("select pgq_sql.create_queue('grouped', dead_group => 'block')")
-    admin.execute("select pgq_sql.create_queue('trees')")
+    admin.execute("select pgq_sql.create_queue('trees'), pgq_sql.create_queue('stepped.letters')")
+    admin.execute("select pgq_sql.create_queue('stepped', dead_letter_queue => 'stepped.letters')")
     admin.execute("select pgq_sql.create_queue('dropped')")
     admin.execute("select pgq_sql.drop_queue('dropped')")
     admin.execute("select pgq_sql.subscribe(p, 'q') from unnest(array['orders.#', '*.7.*']) p")
@@ -164,6 +165,12 @@ def load(conn, count):
             ).encode(),
             [count // 5, queue],
         )
+    conn.execute(
+        "insert into pgq_sql.job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)"
+        " select id, now(), now() + '1 day', 1, true, 'loaded', '1' from pgq_sql.dead_job"
+        " where %s > 0 on conflict do nothing",
+        [count],
+    )
 
 
 def leases(session, count, queue="q"):
@@ -346,6 +353,37 @@ def dead_letter_calls(session):
     return plans
 
 
+def step_calls(session):
+    """Calls that store, read, forward and delete steps, waits and signals."""
+
+    def plans(call, *parameters):
+        return session.plans(f"select * from pgq_sql.{call}", parameters)
+
+    job = new_job(session, "'stepped', dedup_key => 'k'")
+    _, (token,) = leases(session, 1, "stepped")
+    found = {
+        "save_step": plans("save_step(%s, %s, 'a')", job, token),
+        "save_step again": plans("save_step(%s, %s, 'a')", job, token),
+        "wait_for": plans("wait_for(%s, %s, 'b')", job, token),
+        "signal": plans("signal(%s, 'b')", job),
+    }
+    _, (token,) = leases(session, 1, "stepped")
+    found["wait_for with a signal"] = plans("wait_for(%s, %s, 'b')", job, token)
+    found["get_steps"] = plans("get_steps(%s)", job)
+    found["digest of steps"] = plans("_steps_digest(%s)", job)
+    found["dead_letter with steps"] = plans("dead_letter(%s, %s)", job, token)
+    session.run("select pgq_sql.redrive_queue('stepped.letters')")
+    session.run("select pgq_sql.purge_queue('stepped')")
+    found["sweep of steps"] = plans("_sweep_steps(10)")
+    job = new_job(session, "'stepped', dedup_key => 'k'")
+    plans("signal(%s, 'b')", job)
+    found["replace with a signal"] = plans(
+        "enqueue('stepped', dedup_key => 'k', dedup_mode => 'replace')"
+    )
+    plans("cancel(%s)", job)
+    return found
+
+
 def inspection_calls(session):
     def all_of(*queries):
         return [plan for query in queries for plan in session.plans(f"select * from {query}")]
@@ -454,6 +492,18 @@ def test_every_scan_is_bounded(admin, server, connect, case, size):
         assert excessive_pages(again) == {}
 
 
+@pytest.mark.parametrize("rows", [0, 3])
+def test_step_scans_are_bounded(admin, rows):
+    """The plans are made from the statistics of an empty or nearly empty job_step."""
+    load(admin, 5 * rows)
+    admin.execute("vacuum analyze")
+    session = PlanRecorder(admin)
+    step_calls(session)
+    load(admin, 5000)
+    plans = step_calls(session)
+    assert (excessive_scans(plans), excessive_pages(plans)) == ([], {})
+
+
 def test_the_calls_exercise_every_index(admin):
     recorded = calls(prepare(admin, "ten rows"))
 
@@ -472,6 +522,8 @@ def test_the_calls_exercise_every_index(admin):
         "job by job_line",
         "job by job_place",
         "job by Tid Scan",
+        "job_step by job_step_pkey",
+        "job_step by job_step_sweep",
         "link by link_of",
         "link by link_on",
         "link by Tid Scan",

@@ -1,0 +1,37 @@
+-- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter (shift 1),
+-- or those of a dead letter to its replay (shift -1).
+--
+-- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
+-- Raises: nothing.
+-- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
+--         moving them could wait for a sweep.
+--         A replay also gets the signals that were sent to the dead letter, unless a wait of the
+--         dead letter has taken them or the dead job had one with the same name.
+create or replace function _forward_steps(old_id bigint, new_id bigint, shift integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if not exists (select from job_step s where s.job_id = old_id) then
+    return;
+  end if;
+  update job_step s
+  set job_id = new_id, depth = s.depth + shift
+  where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select new_id, s.created_at, _now(), s.deadline, s.ended_at, s.bytes,
+    greatest(s.depth + shift, 0), s.is_signal, s.name, s.signal, s.outcome, s.value
+  from job_step s
+  where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
+  order by s.depth desc
+  on conflict do nothing;
+end
+$$;

@@ -1,0 +1,38 @@
+-- _reset_steps: deletes the steps, waits and signals of a job that is being replaced, and returns
+-- the job. If it was waiting, it is due now instead of at the deadline of the wait.
+--
+-- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
+-- Raises: nothing.
+-- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  stamp timestamptz;
+begin
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  delete from job_step s where s.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if replaced.resume_at > stamp then
+      replaced.resume_at := stamp;
+    end if;
+    if replaced.run_at > stamp and isfinite(replaced.run_at) then
+      replaced.run_at := stamp;
+    end if;
+  end if;
+  return replaced;
+end
+$$;

@@ -1,0 +1,43 @@
+"""A downgrade to 0002 leaves no job that waits for a signal or would repeat its steps."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg
+import pytest
+
+from pgq_sql._schema import _install
+from support.servers import wait_for_lock
+from support.upgrade import migrate, script, value
+
+
+@pytest.fixture
+def conn(conn):
+    conn.execute("set search_path = pgq_sql")
+    conn.execute("select create_queue('q', keep_done => '1 day'), enqueue('q')")
+    conn.execute("select claim('q', 'w')")
+    return conn
+
+
+def test_downgrade_is_rejected_while_a_job_with_steps_can_run(conn):
+    for call in ("wait_for(1, 1, 'w')", "dead_letter_job(1)", "redrive('{1}'), cancel(1)"):
+        conn.execute(f"select {call}")
+        with pytest.raises(psycopg.Error, match="such as job 1") as rejected:
+            migrate(conn, "0002")
+        conn.rollback()
+        assert rejected.value.sqlstate == "JQ004"
+    conn.execute("select restore_job(1), promote(1)")
+    conn.execute("select ack(job_id, token) from claim('q', 'w')")
+    migrate(conn, "0002")
+    assert value(conn, "select schema_version()") == "0002"
+
+
+def test_wait_that_a_downgrade_overtakes_fails(conn, connect):
+    owner = connect(autocommit=False)
+    owner.execute(script(_install.installed(owner), "0002"))
+    pid = conn.info.backend_pid
+    with ThreadPoolExecutor() as pool:
+        wait = pool.submit(conn.execute, "select wait_for(1, 1, 'w')")
+        wait_for_lock(connect(), pid)
+        owner.commit()
+        assert wait.exception().sqlstate == "JQ006"
+    assert value(conn, "select state from jobs") == "running"
