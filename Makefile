@@ -49,6 +49,10 @@ $(VENV)/.installed-dev: pyproject.toml | $(BIN)/python
 	$(PIP) --force-reinstall --no-deps --editable .
 	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web
 
+$(VENV)/.installed-bench: $(VENV)/.installed-dev
+	$(PIP) --editable '.[bench-peers]'
+	@touch $@
+
 # This installation may run beside that of .venv, so it builds its metadata in its own folder.
 $(NEW_VENV)/.installed: pyproject.toml
 	@command -v $(NEW_PYTHON) >/dev/null || { echo "Python 3.14 is needed: make NEW_PYTHON=/path/to/python3.14"; exit 1; }
@@ -127,7 +131,7 @@ reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line r
 freeze: $(VENV)/.installed-dev ## make the current release's files immutable
 	$(BIN)/python tools/build_sql.py --freeze
 
-bench: $(VENV)/.installed-dev ## run the benchmarks
+bench: $(VENV)/.installed-bench ## run the benchmarks
 	$(BIN)/python -W ignore -m bench.run $(ARGS)
 
 format: $(VENV)/.installed-dev ## format the Python sources

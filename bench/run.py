@@ -16,7 +16,7 @@ from bench.harness import node
 from bench.harness.contenders import pgmq_file
 from bench.harness.server import ROOT, Server
 from bench.report import page, results
-from bench.scenarios import SCENARIOS
+from bench.scenarios import SCENARIOS, steps
 
 QUICK_SCALE = 0.05
 
@@ -31,6 +31,7 @@ def environment(server: Server, rounds: int) -> str:
         "Python": platform.python_version(),
         **{name: version(name) for name in ("pgq_sql", "psycopg", "pgqueuer")},
         "pgmq": pgmq_file("VERSION").strip(),
+        **({"DBOS": found} if (found := steps.dbos_version()) else {}),
         **({"Node.js": found, **node.PACKAGES} if (found := node.version()) else {}),
     }
     return (

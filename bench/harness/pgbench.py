@@ -33,6 +33,8 @@ class Load:
     fill: Load | None = None
     """Maintains the backlog between slices."""
     clients: int = 4
+    prepare: Callable[[Server], None] | None = None
+    """Adds rows to the database before the backlog is loaded."""
 
 
 @dataclass
@@ -87,6 +89,8 @@ def rate(slices: list[tuple[int, float]]) -> float:
 @contextmanager
 def pgbench(database: Server, load: Load) -> Iterator[Pgbench]:
     """Load the backlog, start pgbench, and suspend it after a warm-up."""
+    if load.prepare:
+        load.prepare(database)
     with database.connect() as conn, tempfile.TemporaryDirectory() as folder:
         if load.fill:
             for _ in range(0, min(10_000 + 4000 * load.jobs, 100_000), load.fill.jobs):

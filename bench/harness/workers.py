@@ -38,6 +38,11 @@ class Process:
         self.popen.stdin.write(b"%d\n" % jobs)
         return self.next_time(), self.next_time()
 
+    def proceed(self) -> None:
+        """Let a process continue that waits for a line of input."""
+        assert self.popen.stdin
+        self.popen.stdin.write(b"\n")
+
 
 @dataclass(frozen=True)
 class Library:
@@ -49,14 +54,16 @@ class Library:
     schema: Callable[[], str] = our_schema
     path: Path = ROOT / "python"
     """The import path of pgq_sql."""
+    program: str = "worker_main.py"
+    """The file in this directory that runs a Python library."""
 
     @contextmanager
     def start(self, database: Server, role: str, argument: object = DOCUMENT) -> Iterator[Process]:
-        """Run a process in one of the roles of worker_main.py."""
+        """Run a process in one of the roles of its program."""
         if self.name in node.PACKAGES:
             program = ["node", node.program()]
         else:
-            program = [sys.executable, str(Path(__file__).with_name("worker_main.py"))]
+            program = [sys.executable, str(Path(__file__).with_name(self.program))]
         with subprocess.Popen(
             [*program, self.name, database.dsn, role, str(argument)],
             bufsize=0,

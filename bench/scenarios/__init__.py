@@ -20,7 +20,17 @@ from bench.harness.contenders import (
 from bench.harness.pgbench import Load
 from bench.harness.scenario import Row, Scenario
 from bench.harness.workers import PEERS, WORKERS
-from bench.scenarios import libraries, processes, resources, router, sql, transfer, web
+from bench.scenarios import (
+    libraries,
+    processes,
+    resources,
+    router,
+    sql,
+    steps,
+    transfer,
+    waiting,
+    web,
+)
 
 
 def _pair(name: str, row: Row, ours: Load, theirs: Load, *, long: bool = False) -> Scenario:
@@ -186,6 +196,8 @@ SCENARIOS = [
         ],
         unit="% of first fifth",
     ),
+    waiting.SCENARIO,
+    steps.SCENARIO,
     router.SCENARIO,
     Scenario(
         "web",

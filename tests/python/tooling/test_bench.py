@@ -11,7 +11,7 @@ from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
 from bench.report import page, results
 from bench.run import QUICK_SCALE
-from bench.scenarios import SCENARIOS
+from bench.scenarios import SCENARIOS, steps
 
 
 @pytest.fixture(scope="module")
@@ -55,6 +55,8 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     monkeypatch.setattr(node, "version", lambda: None)
     expected = {name for row in scenario.rows for name in (row.ours, row.against)}
+    if not steps.dbos_version():
+        expected -= {row.against for row in steps.SCENARIO.rows}
     assert set(scenario.measure(bench_server, QUICK_SCALE)) == expected - set(node.PACKAGES)
 
 
