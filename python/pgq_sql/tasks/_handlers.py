@@ -49,7 +49,7 @@ def current_job() -> RunningJob:
 
 
 def async_current_job() -> AsyncRunningJob:
-    """Like `current_job`, but the job's `transaction`, `ack` and `child_results` are async."""
+    """Like `current_job`, but the job's methods that call the database are async."""
     job, clients = _require_running()
     if isinstance(job, AsyncRunningJob):
         return job

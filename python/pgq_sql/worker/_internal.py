@@ -35,7 +35,7 @@ from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome
 from ._handlers._progress import sending_text
-from ._handlers._settlements import Settlement, UnknownTask, outcome
+from ._handlers._settlements import Settlement, UnknownTask, is_permanent, outcome
 from ._handlers._traceback import is_library
 from ._options import Options, TaskDeclarations
 from ._process._application import Rebuildable

@@ -13,7 +13,7 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
-from ...worker._internal import ACK_COMMITTED, result_encoder
+from ...worker._internal import ACK_COMMITTED, RELEASED, is_permanent, result_encoder
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -77,6 +77,7 @@ def _is_final(error: BaseException, retries: bool, job: RunningJob) -> bool:
     """Return whether the worker will dead-letter the job for this exception."""
     if isinstance(error, Snooze | AbandonLease):
         return False
+    retries = retries and not is_permanent(job, error)
     retried = isinstance(error, Retry) or (retries and not isinstance(error, DeadLetter))
     return not retried or job.attempt >= job.max_attempts
 
@@ -84,6 +85,8 @@ def _is_final(error: BaseException, retries: bool, job: RunningJob) -> bool:
 def _finish(
     result: base.TaskResult[..., Any], backend: ConfiguredBackend, job: RunningJob, **values: object
 ) -> None:
+    if job._transaction.release is RELEASED:
+        return  # the job waits, and will run again
     # Another attempt decides the outcome of a job whose lease is lost.
     if not job.lost or job._transaction.ack is ACK_COMMITTED:
         update(result, finished_at=timezone.now(), **values)

@@ -107,6 +107,8 @@ class StepState:
     """The connections of the transactional steps in progress."""
     permanent: list[BaseException] = field(default_factory=list)
     """The errors that a retry would repeat, and which therefore dead-letter the job."""
+    databases: dict[object, Any] = field(default_factory=dict)
+    """For each client, the copy of its database that passes JSON as text."""
     lock: threading.Lock = field(default_factory=threading.Lock)
 
 

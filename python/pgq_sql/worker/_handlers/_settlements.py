@@ -163,12 +163,12 @@ def from_exception(
     consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
 ) -> list[Settlement]:
     """Return the settlements for a handler that raised `error`."""
-    # Format the traceback once for a batch. Only a committed ack and the lack of a group make a
-    # job's settlement differ.
-    known: dict[tuple[bool, bool], Settlement] = {}
+    # Format the traceback once for a batch. Only these facts make a job's settlement differ.
+    known: dict[tuple[bool, ...], Settlement] = {}
     settlements = []
     for job in jobs:
-        kind = job._transaction.ack is ACK_COMMITTED, job.group_key is None
+        acked = job._transaction.ack is ACK_COMMITTED
+        kind = acked, job.group_key is None, is_permanent(job, error)
         if kind not in known:
             known[kind] = _classify_safely(consumer, job, error)
         settlements.append(replace(known[kind], job=job))
@@ -245,16 +245,17 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
     retried = job._transaction.retries and not isinstance(error, options.dead_letter_on)
-    if (steps := job._transaction.steps) is not None and _is_among(error, steps.permanent):
-        retried = False
-    verb: Verb = "retry" if retried else "dead_letter"
+    verb: Verb = "retry" if retried and not is_permanent(job, error) else "dead_letter"
     return _failed(job, verb, error, describe(error, package))
 
 
-def _is_among(error: BaseException, errors: Sequence[BaseException]) -> bool:
+def is_permanent(job: HeldJob, error: BaseException) -> bool:
+    """Return whether one of the job's steps or waits raised an error that a retry would repeat."""
+    if (steps := job._transaction.steps) is None:
+        return False
     if isinstance(error, BaseExceptionGroup):
-        return any(_is_among(one, errors) for one in error.exceptions)
-    return any(error is one for one in errors)
+        return any(is_permanent(job, one) for one in error.exceptions)
+    return any(error is one for one in steps.permanent)
 
 
 def _paused(job: HeldJob, pause: Pause) -> Settlement:

@@ -21,7 +21,7 @@ from ...client import Client
 from ...client._internal import Row, async_read_committed, database_of, read_committed
 from .._runtime._outage import UNREACHABLE, jittered
 from .._runtime._timings import TIMINGS
-from ._held_job import HeldJob
+from ._held_job import HeldJob, StepState
 from ._progress import sending_text
 from ._transaction import WorkerContext, lease_lost, outside_call_timeout
 
@@ -55,10 +55,12 @@ async def resolved(value: Any) -> Any:
 class StepCalls:
     """The calls of one job through one client. JSON is passed and returned as text."""
 
-    def __init__(self, job: HeldJob, context: WorkerContext[Any]) -> None:
-        self._job, self._call_timeout = job, context.call_timeout
+    def __init__(self, job: HeldJob, context: WorkerContext[Any], state: StepState) -> None:
+        self._job, self._call_timeout, self._state = job, context.call_timeout, state
         self.blocking = isinstance(context.client, Client)
-        self._database: Any = database_of(sending_text(context.client))
+        if context.client not in state.databases:
+            state.databases[context.client] = database_of(sending_text(context.client))
+        self._database = state.databases[context.client]
 
     async def pause(self, seconds: float) -> None:
         """Sleep without blocking the event loop of an async job."""
@@ -103,17 +105,15 @@ class StepCalls:
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:
         """Open a transaction. Yield its connection and a context for the application's code."""
-        state = self._job._transaction
         async with self._borrow() as (conn, call), AsyncExitStack() as stack:
-            assert state.steps is not None
-            state.steps.abortable.add(call.abortable)
-            stack.callback(state.steps.abortable.discard, call.abortable)
+            self._state.abortable.add(call.abortable)
+            stack.callback(self._state.abortable.discard, call.abortable)
             # A concurrent timeout is either seen here or finds the connection to abort.
             if self._job.lost:
                 raise lease_lost(self._job, "job.lost was set before the transaction began.")
             await self._enter(stack, conn.transaction())
-            if state.setup:
-                await resolved(conn.execute(state.setup))
+            if setup := self._job._transaction.setup:
+                await resolved(conn.execute(setup))
             yield conn, outside_call_timeout(call, conn)
 
     async def _run(self, conn: object, send: Callable[[object], Any]) -> list[Row]:

@@ -66,10 +66,10 @@ class Steps:
 
     def __init__(self, job: HeldJob, context: WorkerContext[Any] | None) -> None:
         context = require_context(context)
-        self._job, self._calls = job, StepCalls(job, context)
         self._loads = database_of(context.client).loads
         with _fork.lock:
             self._state = job._transaction.steps = job._transaction.steps or StepState()
+        self._job, self._calls = job, StepCalls(job, context, self._state)
         enclosing = _enclosing.get()
         self._enclosing = enclosing if enclosing and enclosing.state is self._state else None
 
