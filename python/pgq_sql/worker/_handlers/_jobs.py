@@ -281,19 +281,11 @@ class AsyncRunningJob(HeldJob):
         result: Any = await Steps(self, self._context).step(name, fn, type, conn)
         return result
 
-    @overload
     async def transactional_step(
         self, name: str, fn: Callable[[AsyncConnection[Any]], Awaitable[T]], *, type: object = None
-    ) -> T: ...
-    @overload
-    async def transactional_step(
-        self, name: str, fn: Callable[[AsyncConnection[Any]], T], *, type: object = None
-    ) -> T: ...
-    async def transactional_step(
-        self, name: str, fn: Callable[[AsyncConnection[Any]], Any], *, type: object = None
-    ) -> Any:
+    ) -> T:
         """Run a step in a transaction. See `RunningJob.transactional_step`."""
-        result: Any = await Steps(self, self._context).transactional_step(name, fn, type)
+        result: T = await Steps(self, self._context).transactional_step(name, fn, type)
         return result
 
     @overload

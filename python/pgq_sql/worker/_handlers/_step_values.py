@@ -56,7 +56,7 @@ class StepValue:
 
 def _field(annotation: object) -> Any:
     # Only a handler that passes type= needs pydantic.
-    from ...tasks._codec import Field
+    from ..._values._field import Field
 
     return Field("$", annotation)
 

@@ -1,0 +1,1 @@
+"""Converts typed values to and from JSON for tasks and steps. Its modules require pydantic."""

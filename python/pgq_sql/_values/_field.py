@@ -1,0 +1,187 @@
+"""Converts a value to and from JSON by its annotation, and checks that it arrives unchanged."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import fields, is_dataclass
+from decimal import Decimal
+from functools import partial
+from types import GenericAlias
+from typing import Any
+
+from .._db._json import as_stored
+from ..errors import InvalidArgument, InvalidJson
+
+try:
+    from pydantic import BaseModel, ConfigDict, PydanticUserError, TypeAdapter, ValidationError
+    from pydantic_core import to_json
+except ModuleNotFoundError as error:
+    raise ModuleNotFoundError(
+        "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[tasks]'", name=error.name
+    ) from error
+
+from . import _unset
+from ._comparison import Comparison
+
+CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
+
+_UNSET_KEY = to_json(_unset.KEY)
+_EXACT_FLOAT = 2**53
+_HINT = (
+    "Annotate it with its exact type, and give the classes of a union a Literal field that"
+    " distinguishes them. Secret types cannot be stored."
+)
+
+
+class Field:
+    """Converts one value. Errors omit the value, which may be confidential."""
+
+    def __init__(self, label: str, annotation: object, *, tuples_as_lists: bool = False) -> None:
+        self.label = label
+        self._comparison = partial(Comparison, tuples_as_lists=tuples_as_lists)
+        self._annotation = annotation
+        # pydantic rejects a configuration for a model, but accepts one for a list of models.
+        container: Any = GenericAlias(list, (annotation,))
+        try:
+            self._adapter: TypeAdapter[list[Any]] = TypeAdapter(container, config=CONFIG)
+            self._adapter.rebuild()
+        except (PydanticUserError, NameError) as error:
+            raise TypeError(f"{label}: pydantic cannot convert {annotation}") from error
+
+    def encode(self, value: object) -> object:
+        """Return the JSON value, after checking that `decode` restores the original from it."""
+        if type(value) is self._annotation and _is_plain(value):
+            return value
+        return self.encode_valid(value, self.validate(value))
+
+    def validate(self, value: object) -> object:
+        """Return the value as its annotation reads it, such as 1.0 for the `float` 1."""
+        try:
+            return self._adapter.validate_python([value], strict=True)[0]
+        except ValueError as error:
+            raise self._rejection(error) from None
+
+    def encode_valid(self, value: object, valid: object) -> object:
+        """Like `encode`, for a value for which `validate` has returned `valid`."""
+        if valid is not value and _loses_digits(value, valid):
+            raise InvalidArgument(f"{self.label}: a float cannot hold all digits of the integer")
+        first: Exception | None = None
+        for omit in _unset.Omit:
+            try:
+                (encoded,) = self._adapter.dump_python(
+                    [value], mode="json", by_alias=True, round_trip=True, warnings=False
+                )
+                if isinstance(encoded, dict | list):
+                    _unset.record(value, encoded, omit)
+                self._require_same(valid, self.decode(as_stored(encoded)))
+            except Exception as error:  # the application's validators may raise anything
+                first = first or error
+            else:
+                return encoded
+        assert first is not None
+        # Validation turns a dict into a model, whose generated defaults then differ each time.
+        found = Comparison(None).difference(value, valid) or ""
+        path, is_dict, model = found.partition(": dict would arrive as ")
+        if is_dict:
+            raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
+        raise self._rejection(first) from first.__cause__
+
+    def decode(self, value: object) -> Any:
+        """Return the Python value for a JSON value."""
+        try:
+            text = to_json([value])
+            decoded = self._adapter.validate_json(text)[0]
+        except ValueError as error:
+            raise self._rejection(error) from None
+        if _UNSET_KEY in text:
+            _unset.restore(decoded, value)
+        if _has_rounded_decimal(value, decoded):
+            raise InvalidArgument(f"{self.label}: send a Decimal of over 15 digits as a string")
+        return decoded
+
+    def check_loaded(self, encoded: object, loaded: object) -> None:
+        """Raise unless what a client's own `dumps` and `loads` made of a JSON value is as good."""
+        if Comparison(None).difference(encoded, loaded):
+            try:
+                self._require_same(self.decode(encoded), self.decode(loaded))
+            except InvalidArgument:
+                raise InvalidArgument(
+                    f"{self.label}: the client's dumps or loads changes the value"
+                ) from None
+
+    def _require_same(self, sent: object, arrived: object) -> None:
+        comparison = self._comparison(self._adapter.core_schema)
+        found = comparison.difference(sent, arrived)
+        if not found and comparison.incomplete:
+            # The serializers of the annotation may turn such objects into comparable ones.
+            comparison = self._comparison(self._adapter.core_schema)
+            dump = self._adapter.dump_python
+            dumps = [dump([one], round_trip=True, warnings=False)[0] for one in (sent, arrived)]
+            found = comparison.difference(*dumps)
+            if comparison.incomplete:
+                found = ": the value cannot be compared with its copy, because it has no __eq__"
+        if found:
+            raise InvalidArgument(self.label + found, hint=_HINT)
+
+    def _rejection(self, error: Exception) -> InvalidArgument:
+        if isinstance(error, InvalidJson):
+            return InvalidJson(self.label + str(error).removeprefix("$"))
+        if isinstance(error, InvalidArgument):
+            return error
+        if isinstance(error, ValidationError):
+            first = error.errors()[0]
+            path = "".join(f".{part}" for part in first["loc"][1:])
+            return InvalidArgument(f"{self.label}{path}: {first['msg']}")
+        return InvalidArgument(
+            f"{self.label}: cannot be converted to JSON and back ({type(error).__name__})"
+        )
+
+
+def _is_plain(value: object) -> bool:
+    """Return whether a value is its own JSON value and needs no check."""
+    if type(value) is str:
+        return value.isascii() and "\0" not in value
+    return type(value) in (int, bool) and -_EXACT_FLOAT < value < _EXACT_FLOAT  # type: ignore[operator]
+
+
+def _loses_digits(value: object, valid: object) -> bool:
+    """Return whether validation has rounded an integer to a float."""
+    with suppress(Exception):  # an array's == has no truth value
+        if value == valid:
+            return False
+    floats = {one for one in _parts(valid) if isinstance(one, float) and abs(one) >= _EXACT_FLOAT}
+    large = (one for one in _parts(value) if isinstance(one, int) and one.bit_length() < 1024)
+    return bool(floats) and any(float(one) in floats and float(one) != one for one in large)
+
+
+def _has_rounded_decimal(data: object, decoded: object) -> bool:
+    """Return whether a Decimal was read from a JSON number that a float may have rounded."""
+    if not (numbers := [one for one in _parts(data) if _may_be_rounded(one)]):
+        return False
+    parts = list(_parts(decoded))
+    converted = Counter(numbers) - Counter(one for one in parts if isinstance(one, float))
+    rounded = {Decimal(repr(one)) for one in converted}
+    return any(isinstance(one, Decimal) and one in rounded for one in parts)
+
+
+def _may_be_rounded(value: object) -> bool:
+    """Return whether a JSON number had more digits than the float that it was parsed into holds."""
+    return isinstance(value, float) and (abs(value) >= 1e14 or float(f"{value:.15g}") != value)
+
+
+def _parts(value: object) -> Iterator[object]:
+    """Yield a value and everything that it contains."""
+    yield value
+    if isinstance(value, str | int | float | None):
+        return
+    if isinstance(value, Mapping):
+        value = list(value.values())
+    elif isinstance(value, BaseModel):
+        value = list(value.__dict__.values())
+    elif is_dataclass(value):
+        value = [getattr(value, one.name) for one in fields(value) if one.init]
+    if isinstance(value, list | tuple | set | frozenset):
+        for item in value:
+            yield from _parts(item)
