@@ -7,7 +7,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ..errors import PayloadTooLarge
+from ..errors import LimitExceeded, PayloadTooLarge
 from ._jobs import find_job
 from ._outcomes import Result
 from ._queries import integer, select
@@ -34,7 +34,7 @@ def send(request: Request) -> Result:
         raise HTTPException(
             400, 'The value must be JSON that PostgreSQL can store, such as "yes" or {"ok": true}.'
         ) from None
-    except (psycopg.errors.ProgramLimitExceeded, PayloadTooLarge):
+    except (LimitExceeded, PayloadTooLarge):
         raise HTTPException(409, "The job has too many signals, or they are too large.") from None
     subject = {"job": job_id, "signal": name}
     if row["outcome"] == "gone":
