@@ -13,6 +13,10 @@ declare
   jobs bigint;
   example bigint;
 begin
+  -- Without steps, the downgrade needs no lock on the tables of dead and done jobs.
+  if current_setting('pgq_install.removing') <> 'off' or not exists (select from job_step) then
+    return;
+  end if;
   select count(*), min(s.job_id) into jobs, example
   from (select distinct job_id from job_step) s
   where exists (select from job j where j.id = s.job_id)
@@ -20,7 +24,7 @@ begin
     or exists (
       select from done_job d
       where d.id = s.job_id and d.outcome = 'cancelled' and d.keep_until > _now());
-  if jobs > 0 and current_setting('pgq_install.removing') = 'off' then
+  if jobs > 0 then
     raise exception 'cannot downgrade while jobs that can still run have steps, waits or signals'
       using errcode = 'JQ004',
         detail = format('%s live, dead or cancelled jobs, such as job %s', jobs, example),
