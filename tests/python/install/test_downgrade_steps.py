@@ -41,3 +41,9 @@ def test_wait_that_a_downgrade_overtakes_fails(conn, connect):
         owner.commit()
         assert wait.exception().sqlstate == "JQ006"
     assert value(conn, "select state from jobs") == "running"
+
+
+def test_steps_do_not_prevent_the_removal_of_the_schema(conn):
+    conn.execute("select wait_for(1, 1, 'w')")
+    migrate(conn, "base")
+    assert value(conn, "select to_regclass('job_step')") is None
