@@ -80,6 +80,13 @@ class Clients:
         found: C = self._for_transactions[database]
         return found
 
+    def close_transaction_connections(self) -> None:
+        """Close the connections of `for_transactions`, each as soon as it is idle."""
+        created, self._for_transactions = self._for_transactions, {}
+        for client in created.values():
+            if close := getattr(database_of(client).source, "close_now", None):
+                close()
+
     @contextmanager
     def in_test(
         self, current: Current, for_jobs: Callable[[Any], Any], keep_default: bool

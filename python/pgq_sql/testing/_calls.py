@@ -129,7 +129,7 @@ class RunOnWait:
 
     @property
     def timeout_hint(self) -> str | None:
-        if self._calls.worker.with_scheduled:
+        if self._calls.worker.skipping.with_scheduled:
             return None
         return "A drain runs delayed jobs and retries early only with with_scheduled=True."
 
@@ -181,10 +181,12 @@ class RunOnWait:
             reason = reason or "its own handler is waiting; use child jobs instead of waits"
         elif job is None or job.state in ("running", "done", "dead", "cancelled"):
             return False  # another worker has it
+        elif not reason and (wait := worker.waits.get(job_id)):
+            reason = f"it waits for {wait.name!r}; send the signal first, or pass time_out="
         elif not reason:
             reason = f"it is {job.state} in queue {job.queue}; " + (
                 "pass with_scheduled=True to run it early"
-                if job.state == "scheduled" and not worker.with_scheduled
+                if job.state == "scheduled" and not worker.skipping.with_scheduled
                 else "check the drain's handlers and limit, and that the queue is not paused"
             )
             if job.group_key is not None:

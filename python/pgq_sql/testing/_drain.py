@@ -16,6 +16,7 @@ from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
 from ..worker._internal import TaskRegistry, containing_exits
 from ._calls import Calls, RunOnWait
 from ._inline import InlineWorker, Run
+from ._skipping import Skipping, WaitNames
 from ._transactions import Transaction, async_find, find, for_jobs, run_in
 from ._uncommitted import require_all_visible
 
@@ -47,6 +48,17 @@ class Drained:
         return self._count("released")
 
     @property
+    def waiting(self) -> int:
+        """The number of runs that ended in `wait_for` or `sleep`."""
+        return self._count("waiting")
+
+    @property
+    def waits(self) -> dict[int, str]:
+        """The name of the wait or sleep for the id of each job whose last run ended in one."""
+        last = {run.job.job_id: run.wait for run in self.runs}
+        return {job_id: name for job_id, name in last.items() if name is not None}
+
+    @property
     def lost(self) -> int:
         """The number of runs whose lease expired, was abandoned or was ended by another session."""
         return self._count("lost")
@@ -64,6 +76,7 @@ def drain(
     *,
     limit: int | None = None,
     with_scheduled: bool = False,
+    time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | None = None,
 ) -> Drained:
@@ -76,6 +89,10 @@ def drain(
     With `with_scheduled=True`, the next scheduled job is promoted whenever no job is ready. Retries
     then continue until the job succeeds or is dead-lettered. A group's pause that has an end
     is skipped in the same way. Rate limits and pauses without an end still apply.
+
+    A job that waits for a signal or sleeps is reported in the result's `waits`. `with_scheduled`
+    skips sleeps, but never times out a `wait_for`. `time_out` names the waits and sleeps whose
+    deadlines pass whenever no job is ready. Skipping either requires the role that owns the schema.
 
     A handler's exception settles the job and is recorded in the result. With `reraise=True` it is
     then raised again, unless it is a `Retry`, `DeadLetter`, `Snooze`, `PauseGroup` or
@@ -90,7 +107,8 @@ def drain(
     tasks until it ends. The default is their default connection, if that has an open transaction.
     If no job is ready while another transaction has uncommitted enqueues, InvalidState is raised.
     """
-    with _calls(client, handlers, limit, with_scheduled, reraise, conn) as calls:
+    skipping = Skipping.of(with_scheduled, time_out)
+    with _calls(client, handlers, limit, skipping, reraise, conn) as calls:
         while calls.run_next() or _found_late(calls.worker, limit):
             pass
         return Drained(tuple(calls.worker.runs))
@@ -102,6 +120,7 @@ async def async_drain(
     *,
     limit: int | None = None,
     with_scheduled: bool = False,
+    time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | AsyncJoinable | None = None,
 ) -> Drained:
@@ -109,7 +128,8 @@ async def async_drain(
 
     The database calls between handlers block the event loop.
     """
-    async with _async_calls(client, handlers, limit, with_scheduled, reraise, conn) as calls:
+    skipping = Skipping.of(with_scheduled, time_out)
+    async with _async_calls(client, handlers, limit, skipping, reraise, conn) as calls:
         found_late = partial(_found_late, calls.worker, limit)
         while await calls.async_run_next() or await run_in(calls.worker.transaction, found_late):
             pass
@@ -122,6 +142,7 @@ def drain_on_wait(
     handlers: Handlers | TaskRegistry,
     *,
     with_scheduled: bool = False,
+    time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | None = None,
 ) -> Iterator[list[Run]]:
@@ -131,8 +152,9 @@ def drain_on_wait(
     list of the runs so far. A wait without a timeout raises `Stalled` after 10 seconds in which no
     job could run. See `drain` for the arguments.
     """
+    skipping = Skipping.of(with_scheduled, time_out)
     with (
-        _calls(client, handlers, None, with_scheduled, reraise, conn) as calls,
+        _calls(client, handlers, None, skipping, reraise, conn) as calls,
         _on_every_wait(calls),
     ):
         yield calls.worker.runs
@@ -144,11 +166,13 @@ async def async_drain_on_wait(
     handlers: AsyncHandlers | TaskRegistry,
     *,
     with_scheduled: bool = False,
+    time_out: WaitNames = (),
     reraise: bool = False,
     conn: Joinable | AsyncJoinable | None = None,
 ) -> AsyncIterator[list[Run]]:
     """Like `drain_on_wait`, for coroutine handlers, which run in the current event loop."""
-    async with _async_calls(client, handlers, None, with_scheduled, reraise, conn) as calls:
+    skipping = Skipping.of(with_scheduled, time_out)
+    async with _async_calls(client, handlers, None, skipping, reraise, conn) as calls:
         with _on_every_wait(calls):
             yield calls.worker.runs
 
@@ -194,6 +218,9 @@ def _redirected(
                 lend = partial(for_jobs, transaction)
                 stack.enter_context(handlers._clients.in_test(transaction.current, lend, not given))
             stack.enter_context(running_on(client, transaction.current))
+        elif isinstance(handlers, TaskRegistry):
+            # An idle connection would keep Django's test runner from dropping the test database.
+            stack.callback(handlers._clients.close_transaction_connections)
         yield
 
 
@@ -202,7 +229,7 @@ def _calls(
     client: Client,
     handlers: object,
     limit: int | None,
-    with_scheduled: bool,
+    skipping: Skipping,
     reraise: bool,
     conn: object,
 ) -> Iterator[Calls]:
@@ -210,7 +237,7 @@ def _calls(
         # This worker never runs. It validates the arguments and provides the label for the claims.
         worker = Worker(client, mapping)
         transaction = find(conn, _defaults(client, handlers))
-        inline = InlineWorker(worker, client, limit, with_scheduled, reraise, transaction)
+        inline = InlineWorker(worker, client, limit, skipping, reraise, transaction)
         with closing(inline), _redirected(client, handlers, transaction, conn is not None):
             yield Calls(inline, None)
 
@@ -220,7 +247,7 @@ async def _async_calls(
     client: AsyncClient,
     handlers: object,
     limit: int | None,
-    with_scheduled: bool,
+    skipping: Skipping,
     reraise: bool,
     conn: object,
 ) -> AsyncIterator[Calls]:
@@ -234,7 +261,7 @@ async def _async_calls(
                 await asyncio.to_thread(worker._client.check)
             inline = await run_in(
                 transaction,
-                partial(InlineWorker, worker, client, limit, with_scheduled, reraise, transaction),
+                partial(InlineWorker, worker, client, limit, skipping, reraise, transaction),
             )
             with closing(inline), _redirected(client, handlers, transaction, conn is not None):
                 yield Calls(inline, loop)

@@ -22,6 +22,7 @@ from ..worker import (
 )
 from ..worker._internal import (
     AnyConsumer,
+    BegunWait,
     CallTimeout,
     ClaimRequest,
     DatabaseAccess,
@@ -30,6 +31,7 @@ from ..worker._internal import (
     RoundTrip,
     Settlement,
     Settler,
+    StepState,
     TaskExit,
     Watchdog,
     is_pattern,
@@ -39,7 +41,7 @@ from ..worker._internal import (
     outcome,
 )
 from ._joined_round_trip import JoinedRoundTrip
-from ._skipping import skip_next_delay
+from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
 
 log = logging.getLogger("pgq_sql.testing")
@@ -65,15 +67,18 @@ class Run:
     job: Job
     """The job as passed to the handler."""
     outcome: str
-    """One of acked, retried, dead, released and lost; see `Drained`."""
+    """One of acked, retried, dead, released, waiting and lost; see `Drained`."""
     error: str | None = None
     """The error text stored with the job, or None if the job was acked or lost."""
     exception: BaseException | None = None
     """The exception that the handler raised, including `Retry`, `DeadLetter` and `Snooze`."""
+    wait: str | None = None
+    """The name of the wait or sleep if the outcome is waiting."""
 
     def __str__(self) -> str:
         line = f"job {self.job.job_id} in queue {self.job.queue}, attempt {self.job.attempt}: "
-        return line + self.outcome + (f": {self.error.partition(chr(10))[0]}" if self.error else "")
+        line += self.outcome + (f" for {self.wait!r}" if self.wait else "")
+        return line + (f": {self.error.partition(chr(10))[0]}" if self.error else "")
 
 
 class InlineWorker:
@@ -84,7 +89,7 @@ class InlineWorker:
         worker: Worker | AsyncWorker,
         transactions: Client | AsyncClient,
         limit: int | None,
-        with_scheduled: bool,
+        skipping: Skipping,
         reraise: bool,
         transaction: Transaction | None,
     ) -> None:
@@ -96,7 +101,9 @@ class InlineWorker:
         self.closed = False
         self._lock = threading.RLock()
         self._limit = limit
-        self.with_scheduled = with_scheduled
+        self.skipping = skipping
+        self.waits: dict[int, BegunWait] = {}
+        """The wait of each job whose last run ended in one."""
         self._reraise = reraise
         self.transaction = transaction
         """The test's transaction, if the jobs run in it."""
@@ -132,8 +139,11 @@ class InlineWorker:
         while (started := len(self.runs) + len(self.running)) != self._limit:
             sent_at = time.monotonic()
             request = self._claim_ready()
-            if request is None and self.with_scheduled:
-                if skip_next_delay(self.client, list(self._queues()), promoted):
+            if request is None and self.skipping:
+                queues = list(self._queues())
+                if self.skipping.skip_next(
+                    self.client, self.transaction, queues, promoted, self.waits
+                ):
                     continue
                 # A job that has become due since the claim is no longer listed as scheduled.
                 request = self._claim_ready()
@@ -149,6 +159,7 @@ class InlineWorker:
             failures = self._settler.take_unreadable(request, sent_at)
             if not failures:
                 self.running.add(job.job_id)
+                job._transaction.steps = StepState(savepoints=self.transaction)
                 return job
             self.finish(failures[0])
         return None
@@ -161,7 +172,11 @@ class InlineWorker:
             self.running.discard(settlement.job.job_id)
             outcome = self._settle(settlement)
             error = None if outcome in {"acked", "lost"} else settlement.error
-            self.runs.append(Run(settlement.job, outcome, error, raised))
+            job, name = settlement.job, None
+            self.waits.pop(job.job_id, None)
+            if outcome == "released" and (wait := job._transaction.begun_wait):
+                outcome, name, self.waits[job.job_id] = "waiting", wait.name, wait
+            self.runs.append(Run(job, outcome, error, raised, name))
         if raised is None or isinstance(raised, Retry | DeadLetter | Snooze | AbandonLease):
             return
         if is_wait(raised):

@@ -11,7 +11,6 @@ from ..client import Client
 from ..client._internal import Row, database_of
 from ..worker._internal import (
     ACK_COMMITTED,
-    RELEASED,
     ClaimProtocol,
     ClaimRequest,
     CombinedCall,
@@ -63,13 +62,18 @@ class JoinedRoundTrip:
             if one.job._transaction.ack is ACK_COMMITTED:
                 # The rollback after a later failed statement may have undone the handler's ack.
                 one.verb, one.result, one.error, one.delay = "ack", None, None, None
-            elif one.job._transaction.release is RELEASED:
-                one.response = "released"
             elif one.verb == "abandon":
                 one.response = "lost"
             if (text := one.job._transaction.progress) is not None:
                 sender = sending_text(self._client)
                 sender.heartbeat_many(*ids_and_tokens([one.job]), progresses=[text])
+            if wait := one.job._transaction.begun_wait:
+                # A rollback in or after the handler may have undone the wait, too.
+                found = self._client.wait_for(
+                    *one.job.key, wait.name, wait.timeout, signal=wait.signal
+                )
+                if found.outcome in ("waiting", "lost", "gone"):
+                    one.response = "released"
         pending = [one for one in settlements if one.response is None]
         if pending or requests:
             self._protocol.run(self._call, pending, requests)

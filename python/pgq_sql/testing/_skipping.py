@@ -1,36 +1,108 @@
-"""Ends delays early, for a drain with `with_scheduled=True`."""
+"""Ends delays early, for a drain with `with_scheduled` or `time_out`."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
+from typing import TypeAlias
 
 from ..client import Client
+from ..client._internal import database_of
 from ..models import JobState
+from ..worker._internal import BegunWait
 from ._asserts import every_job
+from ._transactions import Transaction
+
+WaitNames: TypeAlias = str | Iterable[str]
 
 
-def skip_next_delay(client: Client, queues: Sequence[str], promoted: set[int]) -> bool:
-    """Promote a job or resume a group, whichever is due next. Return whether there was one.
+@dataclass(frozen=True, slots=True)
+class Skipping:
+    """The delays that a drain ends early."""
 
-    `promoted` has the ids of the jobs that were promoted since the last run. A claim postpones such
-    a job again if its group is at its rate limit, so it is not promoted twice.
-    """
-    jobs = [job for queue in queues for job in every_job(client, queue=queue, state="scheduled")]
-    pauses = _pauses(client, jobs)
-    delays = [
-        (max(end, job.run_at), job.job_id, job)
-        for job in jobs
-        if (end := pauses.get((job.queue, job.group_key), job.run_at)) is not None
-    ]
-    for _, job_id, job in sorted(delays):
-        if job.group_key is not None and (job.queue, job.group_key) in pauses:
-            client.resume_group(job.queue, job.group_key)
-            return True
-        if job_id not in promoted and client.promote(job_id) in {"promoted", "ready"}:
-            promoted.add(job_id)
-            return True
-    return False
+    with_scheduled: bool
+    time_out: frozenset[str]
+
+    @classmethod
+    def of(cls, with_scheduled: bool, time_out: WaitNames) -> Skipping:
+        """Check the arguments of a drain."""
+        is_many = isinstance(time_out, Iterable) and not isinstance(time_out, str)
+        names = list(time_out) if is_many else [time_out]
+        if not all(isinstance(name, str) for name in names):
+            raise TypeError(f"time_out must be the name of a wait or several, not {time_out!r}")
+        return cls(with_scheduled, frozenset(map(str, names)))
+
+    def __bool__(self) -> bool:
+        return self.with_scheduled or bool(self.time_out)
+
+    def skip_next(
+        self,
+        client: Client,
+        transaction: Transaction | None,
+        queues: Sequence[str],
+        promoted: set[int],
+        waits: Mapping[int, BegunWait],
+    ) -> bool:
+        """Promote a job or resume a group, whichever is due next. Return whether there was one.
+
+        `promoted` has the ids of the jobs that were promoted since the last run. A claim postpones
+        such a job again if its group is at its rate limit, so it is not promoted twice.
+
+        `waits` has the waits that ended the jobs' last runs in this drain. The database stores a
+        sleep like any other wait, so a job that began to wait earlier is promoted to find out.
+        """
+        jobs = [job for name in queues for job in every_job(client, queue=name, state="scheduled")]
+        pauses = _pauses(client, jobs)
+        delays = [
+            (max(end, job.run_at), job.job_id, job)
+            for job in jobs
+            if (end := pauses.get((job.queue, job.group_key), job.run_at)) is not None
+        ]
+        for _, job_id, job in sorted(delays):
+            if job.group_key is not None and (job.queue, job.group_key) in pauses:
+                if not self.with_scheduled:
+                    continue
+                client.resume_group(job.queue, job.group_key)
+                return True
+            ending = self._waits_to_end(client, job_id, waits.get(job_id))
+            if not (ending or (self.with_scheduled and job_id not in waits)):
+                continue
+            for name in ending:
+                _pass_deadline(client, transaction, job_id, name)
+            if job_id not in promoted and client.promote(job_id) in {"promoted", "ready"}:
+                promoted.add(job_id)
+                return True
+        return False
+
+    def _waits_to_end(self, client: Client, job_id: int, last: BegunWait | None) -> list[str]:
+        """Return the names of the job's open waits whose deadlines are to pass."""
+        if last is not None and last.is_sleep and self.with_scheduled:
+            names = {last.name}
+        elif last is not None:
+            # Other open waits are left from code that the handler no longer runs.
+            names = {last.name} & self.time_out
+        else:
+            names = set(self.time_out)
+        return [
+            one.name
+            for one in (client.get_steps(job_id) if names else ())
+            if one.name in names and one.outcome == "waiting" and one.deadline is not None
+        ]
+
+
+def _pass_deadline(client: Client, transaction: Transaction | None, job_id: int, name: str) -> None:
+    """Move a wait's deadline into the past, which no function of the schema does."""
+    # Transaction.execute takes no parameters, and hexadecimal text needs no quoting in any driver.
+    statement = (
+        "update {schema}.job_step set deadline = created_at"  # noqa: S608
+        f" where job_id = {job_id:d} and depth = 0 and not is_signal"
+        f" and convert_to(name, 'UTF8') = decode('{name.encode().hex()}', 'hex')"
+    )
+    if transaction is None:
+        database_of(client).query(statement + " returning true")
+    else:
+        transaction.execute(database_of(client).statements.fill(statement).decode())
 
 
 def _pauses(

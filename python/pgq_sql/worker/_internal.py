@@ -30,7 +30,15 @@ from ._handlers._django_setup import (
     set_up_django,
 )
 from ._handlers._framework_ack import FrameworkAck, result_encoder
-from ._handlers._held_job import ACK_COMMITTED, RELEASED, HeldJob, ids_and_tokens, is_wait
+from ._handlers._held_job import (
+    ACK_COMMITTED,
+    RELEASED,
+    BegunWait,
+    HeldJob,
+    StepState,
+    ids_and_tokens,
+    is_wait,
+)
 from ._handlers._invoke import call_async_handler, call_handler
 from ._handlers._jobs import batch_of, job_factory
 from ._handlers._outcome_log import log_outcome

@@ -30,6 +30,8 @@ class Transaction(Relay):
 
     def __init__(self, conn: Any) -> None:
         self.conn = conn
+        self._handler_savepoints: list[str] = []
+        """The savepoint of each running handler, from the outermost one."""
 
     def current(self) -> Transaction:
         """Return this object. The method serves as a client's default connection."""
@@ -59,19 +61,33 @@ class Transaction(Relay):
 
     def begin_handler(self) -> EndHandler:
         """Set a savepoint, to which the transaction returns if a statement of the handler fails."""
-        name = self._savepoint()
+        self._savepoint()
 
         def end(_raised: bool) -> None:
-            if self._has_failed():
-                self._roll_back_to(name)
-            self.execute(f"release savepoint {name}")
+            self._release(self._handler_savepoints.pop(), self._has_failed())
 
         return end
 
-    def _savepoint(self) -> str:
+    def keep_writes(self) -> None:
+        """Exempt the writes so far from the rollback of a failed handler, as a commit would."""
+        # A savepoint hides an earlier one of the same name.
+        for name in self._handler_savepoints[-1:]:
+            self.execute(f"savepoint {name}")
+
+    async def async_keep_writes(self) -> None:
+        """Like `keep_writes`, for a coroutine."""
+        await self.run(self.keep_writes)
+
+    def _savepoint(self) -> None:
         name = f"pgq_handler_{next(_savepoint_numbers)}"
+        self.execute(f"savepoint {name}_outer")
         self.execute(f"savepoint {name}")
-        return name
+        self._handler_savepoints.append(name)
+
+    def _release(self, name: str, failed: bool) -> None:
+        if failed:
+            self._roll_back_to(name)
+        self.execute(f"release savepoint {name}_outer")
 
     def _roll_back_to(self, name: str) -> None:
         self.execute(f"rollback to savepoint {name}")

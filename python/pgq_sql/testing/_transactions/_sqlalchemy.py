@@ -36,14 +36,14 @@ class ConnectionTransaction(Transaction):
         self._connection().exec_driver_sql(statement).close()
 
     def begin_handler(self) -> EndHandler:
-        before, name = self.conn.get_nested_transaction(), self._savepoint()
+        before = self.conn.get_nested_transaction()
+        self._savepoint()
 
         def end(_raised: bool) -> None:
+            name = self._handler_savepoints.pop()
             failed, current = self._has_failed(), self.conn.get_nested_transaction()
             if current is before:
-                if failed:
-                    self._roll_back_to(name)
-                self.execute(f"release savepoint {name}")
+                self._release(name, failed)
             elif failed and current is not None:
                 current.rollback()
 
@@ -60,6 +60,8 @@ class SessionTransaction(ConnectionTransaction):
         # Statements on the outer connection survive a later rollback of the session.
         super().__init__(outer_connection(session) or session)
         self._session = session
+        self._outside: object = None
+        """The savepoint in which the running handler began."""
 
     def begin_handler(self) -> EndHandler:
         session, nested = self._session, None
@@ -70,11 +72,15 @@ class SessionTransaction(ConnectionTransaction):
         ):
             # This only releases a savepoint. A rollback by the handler must not undo the claim.
             session.commit()
+            outside = self._connection().get_nested_transaction()
         else:
+            outside = session.connection().get_nested_transaction()
             nested = session.begin_nested()
         session.connection()  # sends SAVEPOINT
+        enclosing, self._outside = self._outside, outside
 
         def end(raised: bool) -> None:
+            self._outside = enclosing
             failed = not session.is_active or self._has_failed()
             if nested is not None and session.get_nested_transaction() is not nested:
                 if failed:
@@ -88,6 +94,11 @@ class SessionTransaction(ConnectionTransaction):
                 raise
 
         return end
+
+    def keep_writes(self) -> None:
+        current = self._connection().get_nested_transaction()
+        if current is not None and current is not self._outside:
+            self.execute(f"savepoint {current._savepoint}")
 
 
 class AsyncSqlAlchemyTransaction(AsyncTransaction):
@@ -112,6 +123,9 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
         self._driver = self._run_sync(self._sync.driver_connection)
         end = self._run_sync(self._sync.begin_handler)
         return lambda raised: self._run_sync(partial(end, raised))
+
+    def keep_writes(self) -> None:
+        self._run_sync(self._sync.keep_writes)
 
     def _run_sync(self, function: Callable[[], T]) -> T:
         result: T = self._in_loop(partial(self.conn.run_sync, lambda _: function()))

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import Enum, auto
-from typing import Any, ClassVar, Protocol
+from typing import Any, ClassVar, NamedTuple, Protocol
 
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
@@ -91,6 +91,25 @@ def is_wait(error: BaseException | None) -> bool:
     return isinstance(error, JobWaiting)
 
 
+class BegunWait(NamedTuple):
+    """A call of `wait_for` or `sleep` that released its job."""
+
+    name: str
+    timeout: timedelta | None
+    signal: str | None
+    is_sleep: bool
+
+
+class Savepoints(Protocol):
+    """A test's transaction, in which a step cannot commit."""
+
+    def keep_writes(self) -> None:
+        """Exempt the writes so far from the rollback of a failed handler."""
+
+    async def async_keep_writes(self) -> None:
+        """Like `keep_writes`, for a coroutine."""
+
+
 @dataclass(slots=True, eq=False)
 class StepState:
     """What one run of a handler knows about its job's steps and waits."""
@@ -109,6 +128,7 @@ class StepState:
     """The errors that a retry would repeat, and which therefore dead-letter the job."""
     databases: dict[object, Any] = field(default_factory=dict)
     """For each client, the copy of its database that passes JSON as text."""
+    savepoints: Savepoints | None = None
     lock: threading.Lock = field(default_factory=threading.Lock)
 
 
@@ -129,6 +149,8 @@ class TransactionState:
     retries: bool = True
     """False if the exception that the handler is about to raise must dead-letter the job."""
     release: Release = NO_RELEASE
+    begun_wait: BegunWait | None = None
+    """Set in the handler's process once `release` is COMMITTED."""
     steps: StepState | None = None
     """Created by the first step or wait."""
 

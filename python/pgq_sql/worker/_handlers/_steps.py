@@ -26,6 +26,7 @@ from ._held_job import (
     NO_RELEASE,
     RELEASE_SENT,
     RELEASED,
+    BegunWait,
     HeldJob,
     JobWaiting,
     StepState,
@@ -81,6 +82,7 @@ class Steps:
             elif text is None:
                 sent = await self._result(name, fn, value, in_transaction=False)
                 text, _ = await self._calls.retrying(lambda _: self._save(None, name, sent))
+                await self._keep_in_test()
         with self._permanent(InvalidArgument):
             return value.decode(text)
 
@@ -93,6 +95,7 @@ class Steps:
                 text = await self._calls.retrying(
                     partial(self._run_in_transaction, name, fn, value)
                 )
+                await self._keep_in_test()
         with self._permanent(InvalidArgument):
             return value.decode(text)
 
@@ -104,7 +107,7 @@ class Steps:
         if signal is not None:
             _check_name("signal", signal)
         value = StepValue(f"wait {name!r}", annotation, self._loads)
-        outcome, text = await self._wait(name, timeout, signal)
+        outcome, text = await self._wait(BegunWait(name, timeout, signal, is_sleep=False))
         with self._permanent(InvalidArgument, SignalTimeout):
             if outcome == "timed out":
                 raise SignalTimeout(
@@ -113,7 +116,7 @@ class Steps:
             return value.decode(text)
 
     async def sleep(self, name: str, duration: timedelta) -> None:
-        await self._wait(name, checked_delay(duration, "duration"), None)
+        await self._wait(BegunWait(name, checked_delay(duration, "duration"), None, is_sleep=True))
 
     # Steps
 
@@ -218,13 +221,19 @@ class Steps:
             raise lease_lost(self._job, f"Step {name!r} was not saved.")
         return stored, outcome == "saved"
 
+    async def _keep_in_test(self) -> None:
+        if (savepoints := self._state.savepoints) is None:
+            return
+        if self._calls.blocking:
+            savepoints.keep_writes()
+        else:
+            await savepoints.async_keep_writes()
+
     # Waits
 
-    async def _wait(
-        self, name: str, timeout: timedelta | None, signal: str | None
-    ) -> tuple[str, str]:
+    async def _wait(self, wait: BegunWait) -> tuple[str, str]:
         """Return the outcome and JSON text of a wait that has ended, or raise JobWaiting."""
-        state = self._state
+        state, name = self._state, wait.name
         self._require_usable("wait", name)
         self._require_may_wait(name)
         while not self._begin(name, is_wait=True):
@@ -234,7 +243,7 @@ class Steps:
             outcome, text = await self._stored(name, is_wait=True)
             if outcome is None or outcome == "waiting":
                 await self._require_committed(name)
-                return await self._send_wait(name, timeout, signal)
+                return await self._send_wait(wait)
         except BaseException:
             del state.used[name]
             raise
@@ -267,9 +276,8 @@ class Steps:
                 hint="Commit the transaction that was passed as conn= before the wait.",
             )
 
-    async def _send_wait(
-        self, name: str, timeout: timedelta | None, signal: str | None
-    ) -> tuple[str, str]:
+    async def _send_wait(self, wait: BegunWait) -> tuple[str, str]:
+        name, timeout, signal, _ = wait
         job, shared = self._job, self._job._transaction
 
         async def send(_: bool) -> tuple[str, str]:
@@ -309,6 +317,7 @@ class Steps:
         finally:
             _defer_progress(deferred, False)
         if outcome == "waiting":
+            shared.begun_wait = wait
             raise JobWaiting(f"job {job.job_id} waits for {name!r}")
         if outcome in ("lost", "gone"):
             job.lost.set()
