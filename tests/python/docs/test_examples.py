@@ -115,6 +115,13 @@ def test_results(conn, database, monkeypatch):
     assert conn.execute("select kept from pgq_sql.get_result(2)").fetchone() == (True,)
 
 
+@PACES
+def test_steps(conn, pause):
+    run_sql(conn, "docs/howto/steps.md", pause)
+
+    assert queue_is_empty(conn)
+
+
 @pytest.fixture
 def move_from_pgmq(conn):
     """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
