@@ -46,16 +46,16 @@ def random_faults(seed, duration):
 
 
 class WorkerProcess(subprocess.Popen):
-    """A worker that runs `chaos_handlers`. It is killed at the end of a `with` block."""
+    """A worker that runs the module `handlers`. It is killed at the end of a `with` block."""
 
-    def __init__(self, dsn, kind, name, log_folder):
+    def __init__(self, dsn, kind, name, log_folder, handlers=HANDLERS):
         self.kind = kind
         self.name = name
         self.log = log_folder / f"{name}.log"
         self.suspended_until = None
-        arguments = [HANDLERS]
+        arguments = [handlers]
         if kind != "minimal":
-            arguments = ["pgq_sql", "worker", f"{HANDLERS}:{kind.upper()}"]
+            arguments = ["pgq_sql", "worker", f"{handlers}:{kind.upper()}"]
             arguments += ["--dsn", dsn, "--worker", name, "--concurrency", "4"]
             arguments += ["--listener-dsn", f"{dsn}&application_name={LISTENER}"]
             arguments += ["--poll-interval", "1s", "--log-level", "warning"]

@@ -20,6 +20,7 @@ NAMES = (
     "pooler",
     "histories",
     "tenants",
+    "signals",
     "steps",
     "models",
     "mutants",

@@ -1,0 +1,50 @@
+"""Runs jobs with steps and a signal while workers and the server crash.
+
+A threaded worker and an asyncio worker run jobs of five transactional steps, with a wait after the
+third. Two sessions send each job's signal at one of five times: at once, as the wait begins, during
+the wait, at its deadline, or after it has timed out. A job whose wait times out waits again without
+a deadline, so only the signal can finish it. One signal in ten is rolled back, and one in ten is
+followed by a second with another value. After every 250 jobs, the experiment kills a worker or
+crashes the server.
+
+Each step records its input and a random result in its own transaction, and each sender records its
+signal in the same way. The checks compare these records after the last job has ended.
+"""
+
+import tempfile
+from argparse import Namespace
+from collections.abc import Callable
+from pathlib import Path
+
+from harness.load import signal_ledger
+from harness.load.signals import Signals
+from lab.environment import describe, installed_database, private_server
+from lab.records import Outcome
+
+PROMISES = (16, 17, 18)
+TRIALS = "jobs"
+
+
+def add_options(add: Callable[..., object]) -> None:
+    add("--jobs", type=int, default=10_000, help="default: %(default)s")
+
+
+def run(options: Namespace) -> Outcome:
+    with (
+        private_server(options.pg) as private,
+        installed_database(private.server) as dsn,
+        tempfile.TemporaryDirectory(prefix="pgq-lab-") as logs,
+    ):
+        signals = Signals(private.node, dsn, options.seed, options.jobs, Path(logs))
+        signals.run()
+        with signals.pool.connect() as conn:
+            figures = signal_ledger.figures(conn)
+            found = signal_ledger.violations(conn)
+        violations = {label: len(rows) for label, rows in found.items()}
+        details = [f"{label}: {row}" for label, rows in found.items() for row in rows[:5]]
+        return Outcome(
+            describe(private.server),
+            {**{f"fault: {name}": count for name, count in signals.faults.items()}, **figures},
+            violations | {"workers that failed": len(signals.failed_workers)},
+            details + [worker.describe() for worker in {*signals.failed_workers, *signals.workers}],
+        )
