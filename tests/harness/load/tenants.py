@@ -17,15 +17,13 @@ from support import injection
 from support.servers import Connection
 from support.sql import scalar
 
+DELAY = "perform pg_sleep(random() * 0.02) where random() < 0.1;"
 DELAYS = [
-    injection.insert_at(point, "perform pg_sleep(random() * 0.02) where random() < 0.1;")
-    for point in (
-        "grouped claim update",
-        "record group starts",
-        "hold group lock",
-        "postpone group",
-        "wake groups lock",
-    )
+    injection.insert_at("grouped claim update", DELAY),
+    injection.insert_at("record group starts", DELAY),
+    injection.insert_at("hold group lock", DELAY),
+    injection.insert_at("postpone group", DELAY),
+    injection.insert_at("wake groups lock", DELAY),
 ]
 """Random delays between the statements of a call, which make races more likely."""
 
