@@ -6532,7 +6532,6 @@ begin
   several := false;
   for alike in
     select l.slots, array_agg(l) as states,
-      -- test point: group allowance check
       array_agg(g.key) filter (where l.held_until is null) as keys,
       array_agg(least(g.share, l.allowance)) filter (where l.held_until is null) as shares
     from unnest(groups, shares) g (key, share)
