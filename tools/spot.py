@@ -34,14 +34,9 @@ def rendered() -> str:
         sql,
         flags=re.MULTILINE | re.DOTALL,
     )
-    # These functions are inlined, so they always run with the path of their caller.
-    inlined = (
-        "_attempt_start|_groups_below|_history_row|_key_row|_kept_lane|_next_job_id"
-        "|_dead_scan_start|_producer_clock|_watermark"
-    )
-    sql = re.sub(
-        rf"(?s)(function (?:{inlined})\(.*?\n)as ", rf"\1set search_path = {PATH}\nas ", sql
-    )
+    # SQL functions without settings are inlined, so they run with the path of their caller.
+    # tests/support/schema_lint.py lists them.
+    sql = re.sub(r"(\nlanguage sql\n\w+\n)as ", rf"\1set search_path = {PATH}\nas ", sql)
     rows = "|".join(re.findall(r"^create (?:table|type) (\w+)", sql, re.MULTILINE))
     sql = re.sub(
         rf"^(  \w+(?: constant)?) (?:{rows})( :=|;)", r"\1 record\2", sql, flags=re.MULTILINE

@@ -5925,11 +5925,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  slots integer;
   batch tid[];
   locked tid[];
 begin
-  select l.slots, least(n, l.allowance) into target.group_limit, n
+  select l.slots, least(n, l.allowance) into slots, n
   from _group_limits(target, group_key, _now()) l;
+  target.group_limit := slots;
   if n = 0 then
     return '{}'::tid[];
   end if;
