@@ -1,6 +1,7 @@
 """`pgq signal`, and the steps in `pgq job`."""
 
-from datetime import timedelta
+import re
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -59,3 +60,17 @@ def test_job_shows_the_latest_steps_and_json_has_all(database, client, job):
     assert "x" * 100 not in shown
     steps = pgq_json(database, "job", "1")["steps"]
     assert (len(steps), steps[0]["value"]) == (102, "x" * 500)
+
+
+def test_a_wait_without_a_deadline_shows_no_run_time(database, client, job):
+    client.wait_for(1, job.token, "paid")
+    client.enqueue("q", run_at=datetime(2200, 1, 1, tzinfo=UTC))
+    _, waiting, scheduled = pgq(database, "jobs").out.splitlines()
+    assert "on signal" in waiting
+    assert "2200-01-01" in scheduled
+    assert re.search(r"run_at +on signal\n", pgq(database, "job", "1").out)
+    assert re.search(r"run_at +2200-01-01", pgq(database, "job", "2").out)
+    stored = client.get_job(1).run_at
+    assert datetime.fromisoformat(pgq_json(database, "job", "1")["run_at"]) == stored
+    client.reschedule(1, run_at=datetime(2030, 1, 1, tzinfo=UTC))
+    assert "on signal" not in pgq(database, "jobs").out

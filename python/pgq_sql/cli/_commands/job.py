@@ -14,7 +14,15 @@ from .._input.options import duration_option, id_argument
 from .._operations import compatibility
 from .._output.messages import fail
 from .._output.tables import Table
-from .._output.values import escape, format_cell, format_payload, pluralize, print_json, truncate
+from .._output.values import (
+    ON_SIGNAL,
+    escape,
+    format_cell,
+    format_payload,
+    pluralize,
+    print_json,
+    truncate,
+)
 
 RETENTION_HINT = (
     "Completed jobs are kept only for the queue's keep_done, which is 0 by default: "
@@ -66,6 +74,8 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     task = shown_task(found.headers, found.payload)
     shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
     shown["external_id"] = ", ".join(external_ids) or None
+    if compatibility.waits_without_deadline(ctx.client, [found]):
+        shown["run_at"] = ON_SIGNAL
     if found.last_error and any(entry.error == found.last_error for entry in errors):
         shown["last_error"] = found.last_error.partition("\n")[0]
     steps = compatibility.steps(ctx.client, job_id)

@@ -20,6 +20,7 @@ from .._operations.error_groups import ALL, note_pattern_option, with_stored_pat
 from .._output.messages import note_dead_letters, print_note
 from .._output.tables import Table
 from .._output.values import (
+    ON_SIGNAL,
     first_line,
     format_count,
     format_payload,
@@ -123,7 +124,6 @@ _CELLS: dict[str, Callable[[JobState], object]] = {
     "id": attrgetter("job_id"),
     "task": lambda job: shown_task(job.headers, job.payload),
     "attempt": lambda job: f"{job.attempt}/{job.max_attempts}",
-    "run at": attrgetter("run_at"),
     "died at": attrgetter("ended_at"),
     "error": lambda job: first_line(job.last_error),
     "payload": lambda job: truncate(format_payload(job.payload)),
@@ -150,14 +150,14 @@ def _print_jobs(
     if ctx.as_json:
         print_json_array(chain.from_iterable(pages()))
     else:
-        _print_pages(layout, pages())
+        _print_pages(ctx, layout, pages())
     if not first:
         note_pattern_option(job_filter)
     if first and len(first) == n and fetch(first[-1].job_id, 1):
         _print_limit_note(n, f" For the next page, use --after {first[-1].job_id}")
 
 
-def _print_pages(layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
+def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
     """Print jobs. From the first page that has a task name, the column `task` follows `queue`."""
     has_tasks = False
 
@@ -166,13 +166,16 @@ def _print_pages(layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
         has_tasks = has_tasks or any(map(_CELLS["task"], page))
         return has_tasks
 
+    def rows(page: Sequence[JobState], names: Sequence[str]) -> list[list[object]]:
+        waiting = compatibility.waits_without_deadline(ctx.client, page)
+        cells = _CELLS | {"run at": lambda job: ON_SIGNAL if job.job_id in waiting else job.run_at}
+        return [[cells.get(name, attrgetter(name))(job) for name in names] for job in page]
+
     for with_tasks, part in groupby(pages, shows_tasks):
         names = list(layout.names)
         if with_tasks:
             names.insert(names.index("queue") + 1, "task")
-        cells = [_CELLS.get(name, attrgetter(name)) for name in names]
-        rows = ([[cell(job) for cell in cells] for job in page] for page in part)
-        replace(layout, names=names).print_pages(rows)
+        replace(layout, names=names).print_pages(rows(page, names) for page in part)
 
 
 def _print_by_error(ctx: Invocation, job_filter: JobFilter, n: int | None) -> None:

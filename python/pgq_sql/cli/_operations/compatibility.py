@@ -4,8 +4,8 @@ A function returns an empty result if the schema lacks the feature, or if the ro
 privileges of release 0001.
 """
 
-from collections.abc import Callable, Collection
-from datetime import datetime, timedelta
+from collections.abc import Callable, Collection, Iterable
+from datetime import UTC, datetime, timedelta
 from itertools import groupby
 from typing import Any, TypeVar
 
@@ -24,6 +24,9 @@ UNFINISHED = "unfinished"
 
 _CURSOR_LIMIT = 10**18
 """The ids in a cursor of `change_jobs` have at most 18 digits."""
+
+_DISTANT = timedelta(days=50 * 365)
+"""A job that waits without a deadline is due in 100 years, so nearer jobs need no check."""
 
 
 def _if_available(read: Callable[[], T], otherwise: T) -> T:
@@ -62,6 +65,21 @@ def job_details(
 def steps(client: Client, job_id: int) -> list[Step]:
     """Return a job's steps, waits and signals."""
     return _if_available(lambda: client.get_steps(job_id), [])
+
+
+def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]:
+    """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
+    horizon = datetime.now(UTC) + _DISTANT
+    ids = [job.job_id for job in jobs if job.run_at and job.run_at > horizon]
+    if not ids:
+        return set()
+    query = (
+        "select id from unnest(%(ids)s::bigint[]) id, {schema}.explain_job(id) e"
+        " where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')"
+        " group by id having count(e.until) = 0"
+    )
+    rows: list[Any] = _if_available(lambda: database_of(client).query(query, ids=ids), [])
+    return {job_id for (job_id,) in rows}
 
 
 def started_at(client: Client, job_id: int) -> datetime | None:

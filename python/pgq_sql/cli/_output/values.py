@@ -24,6 +24,9 @@ MAX_DEPTH = 500
 
 _encode = json.JSONEncoder(ensure_ascii=False).encode
 
+ON_SIGNAL = "on signal"
+"""Shown as the run time of a job that waits without a deadline."""
+
 
 def loads(text: str) -> object:
     """Decode stored JSON with exact numbers. Raise ValueError if it must be shown as text."""
