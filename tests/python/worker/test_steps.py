@@ -36,6 +36,7 @@ from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
 from pgq_sql.tracing import traced
 from pgq_sql.worker._database._leases import Leases
+from pgq_sql.worker._database._round_trip import RoundTrip
 from pgq_sql.worker._handlers._step_calls import StepCalls
 from support.consumers import run_async
 from support.servers import ROOT, wait_until
@@ -64,7 +65,9 @@ def only_run(client, handler):
     return one
 
 
-@pytest.mark.parametrize("kind", ["threads", "coroutines", "processes", "drain"])
+@pytest.mark.parametrize(
+    "kind", ["threads", "coroutines", pytest.param("processes", marks=pytest.mark.full), "drain"]
+)
 def test_a_job_resumes_after_its_wait(client, database, conn, job_id, caplog, monkeypatch, kind):
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
 
@@ -77,9 +80,9 @@ def test_a_job_resumes_after_its_wait(client, database, conn, job_id, caplog, mo
             report = Worker(client, {"q": timed(traced(order))}).run(until_idle=True)
         else:
             report = Worker(client, {"q": order}, processes=1).run(until_idle=True)
-        return ["released"] * report.released + ["acked"] * report.acked + ["lost"] * report.lost
+        return ["waiting"] * report.released + ["acked"] * report.acked + ["lost"] * report.lost
 
-    assert work() == ["released"]
+    assert work() == ["waiting"]
     assert states(conn) == [("scheduled", 0)]
     assert client.get_progress(job_id) == "half"
     client.signal(job_id, "approved", {"by": "ann"})
@@ -163,6 +166,14 @@ def in_job_transaction(job):
         job.wait_for("a")
 
 
+def ack_in_step(job):
+    def write(_):
+        with job.transaction():
+            pass
+
+    job.transactional_step("a", write)
+
+
 def after_ack(job):
     with job.transaction():
         pass
@@ -182,6 +193,7 @@ def after_ack(job):
             "inside the transaction of step 'a'",
         ),
         (in_job_transaction, InvalidState, "inside job.transaction"),
+        (ack_in_step, InvalidState, "cannot run during step 'a'"),
         (after_ack, InvalidState, "after the job's ack"),
         (BatchConsumer(lambda jobs: jobs[0].wait_for("a"), size=2), InvalidState, "batch handler"),
         (lambda job: job.step("é" * 101, pytest.fail), InvalidArgument, "1 to 200 bytes"),
@@ -227,11 +239,12 @@ def test_a_drain_in_the_transaction_of_a_test(client, connect):
     def work():
         return [one.outcome for one in drain(client, {"q": handle}, conn=own, reraise=True).runs]
 
-    assert work() == ["released"]
+    assert work() == ["waiting"]
     client.signal(job_id, "approved", conn=own)
     assert (work(), effects(own)) == (["acked"], [1, 2])
 
 
+@pytest.mark.full
 def test_schema_0002(client, database, job_id):
     migrate(database, to="0002", downgrade=True)
     with pytest.raises(VersionMismatch, match="0003"):
@@ -272,6 +285,27 @@ class TestTransactions:
 
         run(client, handle)
         assert effects(conn) == []
+
+    def test_reads_in_a_step_need_no_second_connection(self, client):
+        def handle(job):
+            job.transactional_step("a", lambda _: [job.get_progress(), job.child_results()])
+
+        worker = Worker(client, {"q": handle}, concurrency=1)
+        with running(worker):
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
+
+    def test_a_name_is_used_while_its_transaction_is_open(self, client, connect):
+        own = connect(autocommit=False)
+
+        def handle(job):
+            with own.transaction():
+                with own.transaction(force_rollback=True):
+                    job.step("a", int, conn=own)
+                job.step("a", int, conn=own)
+                with pytest.raises(InvalidState, match="already used"):
+                    job.step("a", pytest.fail)
+
+        run(client, handle)
 
     def test_the_callers_session(self, client, conn, database):
         engine = sqlalchemy.create_engine(
@@ -334,21 +368,44 @@ class TestWaits:
             with pytest.raises(JobWaiting):
                 job.ack(conn=conn)
 
-        assert [one.outcome for one in run(client, handle).runs] == ["released"]
+        assert [one.outcome for one in run(client, handle).runs] == ["waiting"]
         assert states(conn) == [("scheduled", 0)]
         assert "caught JobWaiting" in messages(caplog.records, logging.WARNING)[0]
 
     def test_a_task_group_saves_its_steps_first(self, client, database, job_id, caplog):
         async def handle(job):
             async with asyncio.TaskGroup() as group:
-                group.create_task(job.step("slow", lambda: asyncio.sleep(0.05, 1)))
                 group.create_task(job.wait_for("a"))
+                group.create_task(job.step("slow", lambda: asyncio.sleep(0.05, 1)))
                 group.create_task(job.wait_for("b"))
 
         assert run_async(database, {"q": handle}).released == 1
         assert [step.outcome for step in client.get_steps(job_id)] == ["saved", "waiting"]
         assert messages(caplog.records, logging.WARNING) == []
 
+    def test_a_wait_does_not_outlive_a_failed_handler(self, client, database, conn, monkeypatch):
+        client.enqueue("q", retry_delay=600 * SECOND)
+        send, ended = RoundTrip.run, threading.Event()
+
+        def delayed(self, settlements, *rest):
+            assert not settlements or ended.wait(WAIT_TIMEOUT)
+            send(self, settlements, *rest)
+
+        async def handle(job):
+            async def wait():
+                try:
+                    await job.wait_for("approved")
+                finally:
+                    ended.set()
+
+            await asyncio.gather(job.step("ask", lambda: 1 / 0), wait())
+
+        monkeypatch.setattr(RoundTrip, "run", delayed)
+        report = run_async(database, {"q": handle})
+        assert (report.retried, report.released) == (1, 0)
+        assert scalar(conn, "select count(*) from pgq_sql.job_step") == 0
+
+    @pytest.mark.full
     def test_clean_up_outlasts_the_lease_and_the_next_run(self, client, database, caplog):
         job_id = client.enqueue("q", visibility_timeout=SECOND).job_id
         events = []
@@ -389,6 +446,7 @@ class TestWaits:
         assert messages(caplog.records, logging.WARNING) == []
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("executed", [True, False])
 @pytest.mark.parametrize("text", ["get_steps", "save_step", "COMMIT", "wait_for"])
 def test_a_lost_connection(client, conn, proxy, job_id, text, executed):

@@ -122,6 +122,8 @@ class StepState:
     """The steps that have begun and not ended."""
     waiting: bool = False
     """Whether a call of `wait_for` is in progress."""
+    ended: bool = False
+    """Whether a coroutine handler has ended, although tasks that it started may still run."""
     abortable: set[AbortableConnection] = field(default_factory=set)
     """The connections of the transactional steps in progress."""
     permanent: list[BaseException] = field(default_factory=list)

@@ -55,10 +55,16 @@ async def call_async_handler(
     call: Callable[..., Awaitable[object]] = _django.call_async,
 ) -> list[Settlement]:
     """Like `call_handler`. The jobs are released if the worker has `cancelled` the coroutine."""
+
+    def ended() -> None:
+        if (steps := jobs[0]._transaction.steps) is not None:
+            steps.ended = True
+        returned()
+
     try:
         work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
         current_work.set(work)
-        result = await call(consumer.handler, work, returned=returned)
+        result = await call(consumer.handler, work, returned=ended)
         settlements = from_result(consumer, jobs, result)
         if result is None:
             return settlements

@@ -23,8 +23,14 @@ from ._frozen import constructor
 from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
 from ._progress import GET_PROGRESS_RELEASE, decode_progress, send_progress, sending_text
 from ._step_calls import run_blocking
-from ._steps import Steps
-from ._transaction import WorkerContext, job_transaction, require_acked, require_context
+from ._steps import Steps, open_connection
+from ._transaction import (
+    WorkerContext,
+    job_transaction,
+    require_acked,
+    require_context,
+    require_may_ack,
+)
 
 T = TypeVar("T")
 
@@ -45,6 +51,7 @@ class RunningJob(HeldJob):
         nothing that the handler does or raises undoes the ack.
         """
         client, call_timeout = require_context(self._context)
+        require_may_ack([self])  # before borrowing, because a step may have the last connection
         for this_try in database_of(client).sessions.tries():
             with (
                 this_try,
@@ -68,6 +75,7 @@ class RunningJob(HeldJob):
         Make it the last statement. Then either commit and return, or roll back and raise.
         """
         client, _ = require_context(self._context)
+        require_may_ack([self])
         _store_progress(client, [self], conn)
         require_acked([self], [_ack(client, self, conn)])
         self._transaction.record(ACK_SENT)
@@ -90,7 +98,7 @@ class RunningJob(HeldJob):
         client, _ = require_context(self._context)
         if (text := self._transaction.progress) is not None:
             return decode_progress(client, text)
-        conn = self._transaction.conn
+        conn = open_connection(self)
         if client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
             return client.get_progress(self.job_id, conn=conn)
         found = client.get_job(self.job_id, conn=conn)
@@ -100,11 +108,11 @@ class RunningJob(HeldJob):
         """Return the outcomes of the job's finished children, in id order.
 
         The list is complete if `children` is a number. If `children` is None, the job has no
-        children or has yet to wait for them. Inside a `transaction` block, the query runs in that
-        transaction.
+        children or has yet to wait for them. Inside a `transaction` block or a transactional step,
+        the query runs in that transaction.
         """
         client, _ = require_context(self._context)
-        return client.child_results(self.job_id, conn=self._transaction.conn)
+        return client.child_results(self.job_id, conn=open_connection(self))
 
     def step(
         self, name: str, fn: Callable[[], T], *, type: object = None, conn: Joinable | None = None
@@ -185,6 +193,7 @@ class Batch(tuple[RunningJob, ...]):
         rolls it back, and the jobs are retried unless the handler catches the exception.
         """
         client, call_timeout = require_context(self[0]._context)
+        require_may_ack(self)
         for this_try in database_of(client).sessions.tries():
             with (
                 this_try,
@@ -210,6 +219,7 @@ class AsyncRunningJob(HeldJob):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks the job. See `RunningJob.transaction`."""
         client, call_timeout = require_context(self._context)
+        require_may_ack([self])  # before borrowing, because a step may have the last connection
         for this_try in database_of(client).sessions.tries():
             async with this_try, database_of(client).borrow() as conn:
                 snapshot = await async_keeps_snapshot(conn)
@@ -227,6 +237,7 @@ class AsyncRunningJob(HeldJob):
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
         client, _ = require_context(self._context)
+        require_may_ack([self])
         await _async_store_progress(client, [self], conn)
         require_acked([self], [await _async_ack(client, self, conn)])
         self._transaction.record(ACK_SENT)
@@ -240,7 +251,7 @@ class AsyncRunningJob(HeldJob):
         client, _ = require_context(self._context)
         if (text := self._transaction.progress) is not None:
             return decode_progress(client, text)
-        conn = self._transaction.conn
+        conn = open_connection(self)
         if await client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
             return await client.get_progress(self.job_id, conn=conn)
         found = await client.get_job(self.job_id, conn=conn)
@@ -249,7 +260,7 @@ class AsyncRunningJob(HeldJob):
     async def child_results(self) -> list[Child]:
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
         client, _ = require_context(self._context)
-        return await client.child_results(self.job_id, conn=self._transaction.conn)
+        return await client.child_results(self.job_id, conn=open_connection(self))
 
     @overload
     async def step(
@@ -331,6 +342,7 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks every job. See `Batch.transaction`."""
         client, call_timeout = require_context(self[0]._context)
+        require_may_ack(self)
         for this_try in database_of(client).sessions.tries():
             async with this_try, database_of(client).borrow() as conn:
                 snapshot = await async_keeps_snapshot(conn)

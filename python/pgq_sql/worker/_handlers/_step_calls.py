@@ -29,6 +29,8 @@ T = TypeVar("T")
 
 GIVE_UP_AFTER = 60.0
 """Seconds for which a call is repeated while its connection fails and the lease lasts."""
+LOOP_ITERATIONS = 10
+"""Enough for several levels of `gather` or `TaskGroup`, each of which takes two."""
 
 _TRANSACTION_ID = "select id::text from pg_catalog.pg_current_xact_id() id"
 # In a drain, the handler shares the test's transaction, which cannot block it.
@@ -68,6 +70,11 @@ class StepCalls:
             self._job.lost.wait(seconds)
         else:
             await asyncio.sleep(seconds)
+
+    async def let_tasks_run(self) -> None:
+        """Let the handler's tasks that are ready start, or pass an exception to their parents."""
+        for _ in range(0 if self.blocking else LOOP_ITERATIONS):
+            await asyncio.sleep(0)
 
     async def call(self, conn: object, function: str, **arguments: object) -> list[Row]:
         """Call a function once, in the transaction of `conn` or else in its own."""

@@ -53,9 +53,22 @@ class _Enclosing(NamedTuple):
     state: StepState
     name: str
     in_transaction: bool
+    conn: object
+    """The connection of a transactional step."""
 
 
 _enclosing: ContextVar[_Enclosing | None] = ContextVar("pgq_sql.step", default=None)
+
+
+def open_connection(job: HeldJob) -> Any:
+    """Return the connection that the calling code has borrowed through the job, if any.
+
+    A read must use it, because every other connection of the pool may be borrowed too.
+    """
+    step = _enclosing.get()
+    if step and step.state is job._transaction.steps and step.name in step.state.running:
+        return step.conn
+    return job._transaction.conn
 
 
 class _AlreadySaved(Exception):
@@ -131,11 +144,8 @@ class Steps:
             raise InvalidState(
                 f"step {name!r} cannot run inside the transaction of step {self._enclosing.name!r}"
             )
-        if state.used.get(name) is not None:
-            # The caller may have rolled the step back, and now repeats its transaction.
-            visible = await self._calls.retrying(lambda _: self._read(conn))
-            if name not in visible:
-                state.used.pop(name, None)
+        if (earlier := state.used.get(name)) and await self._rolled_back(name, earlier, conn):
+            state.used.pop(name, None)
         while not self._begin(name, is_wait=False):
             await self._calls.pause(TURN_INTERVAL)
         try:
@@ -148,11 +158,24 @@ class Steps:
         finally:
             state.running.discard(name)
 
+    async def _rolled_back(self, name: str, transaction_id: str, conn: object) -> bool:
+        """Return whether the caller has rolled back a step of this run, and may so repeat it."""
+        elsewhere = conn is None or transaction_id != await self._calls.transaction_id(conn)
+        if elsewhere and await self._in_progress({transaction_id}):
+            return False  # saving the step again would wait for that transaction
+        return name not in await self._calls.retrying(lambda _: self._read(conn))
+
     async def _result(
-        self, name: str, fn: Callable[[], Any], value: StepValue, *, in_transaction: bool
+        self,
+        name: str,
+        fn: Callable[[], Any],
+        value: StepValue,
+        *,
+        in_transaction: bool,
+        conn: object = None,
     ) -> str:
         """Call the step's function, and return its result as JSON text."""
-        token = _enclosing.set(_Enclosing(self._state, name, in_transaction))
+        token = _enclosing.set(_Enclosing(self._state, name, in_transaction, conn))
         try:
             result = fn()
             if self._calls.blocking and inspect.iscoroutine(result):
@@ -176,7 +199,9 @@ class Steps:
         try:
             async with self._calls.transaction() as (conn, application_code):
                 with application_code:
-                    sent = await self._result(name, partial(fn, conn), value, in_transaction=True)
+                    sent = await self._result(
+                        name, partial(fn, conn), value, in_transaction=True, conn=conn
+                    )
                 text, saved = await self._save(conn, name, sent)
                 if not saved:
                     raise _AlreadySaved
@@ -236,6 +261,9 @@ class Steps:
         state, name = self._state, wait.name
         self._require_usable("wait", name)
         self._require_may_wait(name)
+        # Let steps that were started together with the wait begin first. One of them may be what
+        # causes the signal.
+        await self._calls.let_tasks_run()
         while not self._begin(name, is_wait=True):
             await self._calls.pause(TURN_INTERVAL)
         try:
@@ -243,6 +271,10 @@ class Steps:
             outcome, text = await self._stored(name, is_wait=True)
             if outcome is None or outcome == "waiting":
                 await self._require_committed(name)
+                await self._calls.let_tasks_run()
+                if state.ended:
+                    # The release would replace the retry, and a failed step would wait too.
+                    raise InvalidState(f"wait {name!r} cannot run after its handler has ended")
                 return await self._send_wait(wait)
         except BaseException:
             del state.used[name]
@@ -268,9 +300,7 @@ class Steps:
     async def _require_committed(self, name: str) -> None:
         """Reject a wait that would block on the lock of a step in the handler's own transaction."""
         ids = set(filter(None, self._state.used.copy().values()))
-        if not ids:
-            return
-        if await self._calls.retrying(lambda _: self._calls.any_in_progress(ids)):
+        if ids and await self._in_progress(ids):
             raise InvalidState(
                 f"wait {name!r} cannot run while the transaction of a step is open",
                 hint="Commit the transaction that was passed as conn= before the wait.",
@@ -374,6 +404,9 @@ class Steps:
             with self._permanent(InvalidState):
                 raise InvalidState(f"the name {name!r} belongs to a {kind} of an earlier run")
         return outcome, text
+
+    async def _in_progress(self, transaction_ids: set[str]) -> bool:
+        return await self._calls.retrying(lambda _: self._calls.any_in_progress(transaction_ids))
 
     async def _read(self, conn: object) -> dict[str, tuple[str, str]]:
         rows = await self._calls.call(conn, "get_steps", job_id=self._job.job_id)

@@ -55,8 +55,7 @@ def job_transaction(
     if any(job._transaction.abortable is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
         raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
-    for job in jobs:
-        require_not_waiting(job)
+    require_may_ack(jobs)
     with call_timeout.guard(conn) as call:
         for job in jobs:
             job._transaction.abortable, job._transaction.conn = call.abortable, conn
@@ -133,6 +132,17 @@ def require_not_waiting(job: HeldJob) -> None:
     """Raise JobWaiting again if the handler has caught it and continued."""
     if job._transaction.release is RELEASED:
         raise JobWaiting(f"job {job.job_id} was released to wait")
+
+
+def require_may_ack(jobs: Iterable[HeldJob]) -> None:
+    """Reject an ack after a wait, or during a step, whose writes could then no longer commit."""
+    for job in jobs:
+        require_not_waiting(job)
+        if (steps := job._transaction.steps) and (running := steps.running.copy()):
+            raise InvalidState(
+                f"the job's ack cannot run during step {min(running)!r}",
+                hint="Call job.transaction() or job.ack() after the last step.",
+            )
 
 
 def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:
