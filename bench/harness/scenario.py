@@ -25,6 +25,10 @@ class Row:
     target: float | None = None
     headline: bool = False
     """If true, the README shows the row."""
+    unit: str | None = None
+    """Overrides the scenario's unit."""
+    lower_is_better: bool | None = None
+    """Overrides the scenario's direction."""
 
 
 @dataclass(frozen=True)

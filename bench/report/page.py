@@ -29,7 +29,7 @@ def table(rows: list[Comparison]) -> str:
             each.row.work,
             each.row.against,
             *(f"{value:,.{int(value < 100)}f}" for value in (each.ours, each.theirs)),
-            each.scenario.unit + (" ↓" if each.scenario.lower_is_better else ""),
+            each.unit + (" ↓" if each.lower_is_better else ""),
             f"**{each.ratio:.2f}**",
             f"{min(each.ratios):.2f} to {max(each.ratios):.2f}",
             f"{target}, {'met' if each.reaches(target) else 'missed'}" if target else "",

@@ -16,7 +16,7 @@ def plot(rows: list[Comparison], path: Path) -> None:
     axes = figure.subplots()
     axes.use_sticky_edges = False
     for y, each in enumerate(rows):
-        power = -1 if each.scenario.lower_is_better else 1
+        power = -1 if each.lower_is_better else 1
         axes.barh(
             y, each.ratio**power - 1, left=1, color="#6aa6d6" if each.reaches(1) else "#f0a05a"
         )

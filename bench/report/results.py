@@ -36,9 +36,20 @@ class Comparison:
         """The median ratio."""
         return median(self.ratios)
 
+    @property
+    def unit(self) -> str:
+        """The unit of both values."""
+        return self.row.unit or self.scenario.unit
+
+    @property
+    def lower_is_better(self) -> bool:
+        """True if the values are costs."""
+        own = self.row.lower_is_better
+        return self.scenario.lower_is_better if own is None else own
+
     def reaches(self, bound: float) -> bool:
         """Return true if the ratio is at least as good as the bound."""
-        return self.ratio <= bound if self.scenario.lower_is_better else self.ratio >= bound
+        return self.ratio <= bound if self.lower_is_better else self.ratio >= bound
 
 
 def load(root: Path) -> dict[str, Result]:
@@ -58,7 +69,8 @@ def comparisons(results: dict[str, Result]) -> list[Comparison]:
     for scenario in SCENARIOS:
         rounds = results[scenario.name]["rounds"] if scenario.name in results else []
         for row in scenario.rows:
-            if pairs := [(r[row.ours], r[row.against]) for r in rounds if row.against in r]:
+            stored = [each for each in rounds if row.ours in each and row.against in each]
+            if pairs := [(each[row.ours], each[row.against]) for each in stored]:
                 ours, theirs = map(median, zip(*pairs, strict=True))
                 found.append(Comparison(scenario, row, ours, theirs, [a / b for a, b in pairs]))
     return found
