@@ -3159,6 +3159,48 @@ $$;
 
 comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
 
+-- min_client_version: returns the oldest version of the Python package whose calls this schema
+-- supports.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A package that finds a schema newer than its own compares its version with this one.
+create or replace function min_client_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0.1.0';
+end
+$$;
+
+comment on function min_client_version is
+  'Returns the oldest version of the Python package whose calls this schema supports, such as '
+  '0.1.0.';
+
+-- schema_version: returns the installed release.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A constant, so it describes the installed functions rather than the migration table. The
+--         name `version` would always resolve to PostgreSQL's own function when unqualified.
+create or replace function schema_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0003';
+end
+$$;
+
+comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';
+
 -- _capabilities: returns the functions and views that each capability may use.
 --
 -- Locks:  none.
@@ -6321,47 +6363,6 @@ $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
--- _reset_steps: deletes the steps, waits and signals of a job that is being replaced, and returns
--- the job. If it was waiting, it is due now instead of at the deadline of the wait.
---
--- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
--- Raises: nothing.
--- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
-create or replace function _reset_steps(replaced job)
-returns job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  waiting boolean;
-  stamp timestamptz;
-begin
-  select bool_or(s.signal is not null and s.outcome is null) into waiting
-  from job_step s where s.job_id = replaced.id;
-  if waiting is null then
-    return replaced;
-  end if;
-  delete from job_step s where s.job_id = replaced.id;
-  if waiting then
-    stamp := _register_producer(replaced.lane_id);
-    if replaced.resume_at > stamp then
-      replaced.resume_at := stamp;
-    end if;
-    if replaced.run_at > stamp and isfinite(replaced.run_at) then
-      replaced.run_at := stamp;
-    end if;
-  end if;
-  return replaced;
-end
-$$;
-
-comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
-
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
 -- Locks:  none. The caller has locked the jobs.
@@ -8537,6 +8538,47 @@ $$;
 
 comment on function _reserve_keys is 'Private: reserves the dedup keys of a batch and returns the holder of each item''s key.';
 
+-- _reset_steps: deletes the steps, waits and signals of a job that is being replaced, and returns
+-- the job. If it was waiting, it is due now instead of at the deadline of the wait.
+--
+-- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
+-- Raises: nothing.
+-- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  stamp timestamptz;
+begin
+  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  delete from job_step s where s.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if replaced.resume_at > stamp then
+      replaced.resume_at := stamp;
+    end if;
+    if replaced.run_at > stamp and isfinite(replaced.run_at) then
+      replaced.run_at := stamp;
+    end if;
+  end if;
+  return replaced;
+end
+$$;
+
+comment on function _reset_steps is 'Private: deletes the steps, waits and signals of a job that is being replaced, and returns the job. If it was waiting, it is due now instead of at the deadline of the wait.';
+
 -- _resolve_key: decides whether a job with a dedup key is new, a replacement or a duplicate.
 -- The outcome is that of enqueue: inserted, replaced or existing.
 --
@@ -10611,8 +10653,8 @@ $$;
 
 comment on function _forward_side_rows is 'Private: passes the side rows of a deleted job to the new job that succeeds it, which is its dead letter or, with `replay`, the replay of a dead letter.';
 
--- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter (shift 1),
--- or those of a dead letter to its replay (shift -1).
+-- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter
+-- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
 -- Raises: nothing.
@@ -15829,6 +15871,7 @@ comment on function save_step is
 -- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
 -- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
 --         steps. The loop retries if the job moves between the tables or is replaced.
+--         An expired job cannot run, so it only keeps the signal for a redrive.
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
 language plpgsql
@@ -15851,9 +15894,9 @@ begin
   perform _apply_job_replacement(job_id);
   loop
     -- test point: signal lock
-    perform from job j where j.id = job_id for key share;
-    live := found;
-    exit when live;
+    select (j.expires_at <= _now()) is not true into live from job j where j.id = job_id
+    for key share;
+    exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;
     if not exists (
@@ -19247,28 +19290,6 @@ comment on function list_jobs is
   'Returns up to n rows of all_jobs with an id greater than `after`, in id order. A null filter '
   'matches every job. payload_has tests the payload with @>. Errors: JQ001, 22023.';
 
--- min_client_version: returns the oldest version of the Python package whose calls this schema
--- supports.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A package that finds a schema newer than its own compares its version with this one.
-create or replace function min_client_version()
-returns text
-language plpgsql
-immutable
-security definer
-set search_path from current
-as $$
-begin
-  return '0.1.0';
-end
-$$;
-
-comment on function min_client_version is
-  'Returns the oldest version of the Python package whose calls this schema supports, such as '
-  '0.1.0.';
-
 -- queue_stats: returns the statistics of a queue at a bounded cost.
 --
 -- Locks:  none.
@@ -19459,26 +19480,6 @@ comment on function retry_window is
   'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
   'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
   'JQ001, 22023.';
-
--- schema_version: returns the installed release.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A constant, so it describes the installed functions rather than the migration table. The
---         name `version` would always resolve to PostgreSQL's own function when unqualified.
-create or replace function schema_version()
-returns text
-language plpgsql
-immutable
-security definer
-set search_path from current
-as $$
-begin
-  return '0003';
-end
-$$;
-
-comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';
 
 -- shard_number: returns the number of the range from which this installation takes job ids.
 --

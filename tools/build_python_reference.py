@@ -48,6 +48,7 @@ PARTS = {
     "results": "Results",
     "schedules": "Schedules",
     "consume": "Claim and settle jobs",
+    "steps": "Steps and signals",
     "control": "Manage queues and jobs",
     "groups": "Manage groups",
     "filtering": "Select jobs by filter",

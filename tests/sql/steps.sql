@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(42);
+select plan(43);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -92,6 +92,12 @@ select wait_for(job_id, token, 'go') from claim('ordered', 'w', 10);
 select is(pg_temp.claimed('ordered'), null, 'a waiting job keeps the only slot of its group');
 select wait_for(job_id, token, 'go') from claim('shared', 'w', 10);
 select is(pg_temp.claimed('shared'), '8/1 9/1', 'and frees one of several');
+
+select create_queue('brief', expires_in => '1 min');
+select enqueue('brief');
+select wait_for(job_id, token, 'go') from claim('brief', 'w');
+select pg_temp.later('2 min');
+select is(signal(10, 'go'), 'stored', 'a signal is not delivered to an expired job');
 
 select * from finish();
 rollback;

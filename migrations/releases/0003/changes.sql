@@ -14566,9 +14566,9 @@ begin
   perform _apply_job_replacement(job_id);
   loop
     -- test point: signal lock
-    perform from job j where j.id = job_id for key share;
-    live := found;
-    exit when live;
+    select (j.expires_at <= _now()) is not true into live from job j where j.id = job_id
+    for key share;
+    exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;
     if not exists (

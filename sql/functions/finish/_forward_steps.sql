@@ -1,5 +1,5 @@
--- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter (shift 1),
--- or those of a dead letter to its replay (shift -1).
+-- _forward_steps: passes the steps, waits and signals of a deleted job to its dead letter
+-- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
 -- Raises: nothing.

@@ -4,6 +4,7 @@
 -- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
 -- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
 --         steps. The loop retries if the job moves between the tables or is replaced.
+--         An expired job cannot run, so it only keeps the signal for a redrive.
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
 language plpgsql
@@ -26,9 +27,9 @@ begin
   perform _apply_job_replacement(job_id);
   loop
     -- test point: signal lock
-    perform from job j where j.id = job_id for key share;
-    live := found;
-    exit when live;
+    select (j.expires_at <= _now()) is not true into live from job j where j.id = job_id
+    for key share;
+    exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;
     if not exists (

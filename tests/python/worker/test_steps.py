@@ -208,6 +208,20 @@ def test_misuse(client, handler, error, message):
         run(client, handler)
 
 
+@pytest.mark.usefixtures("job_id")
+@pytest.mark.parametrize(
+    "handler",
+    [
+        lambda job: job.step("a" * 201, int),
+        lambda job: job.wait_for("a", signal=""),
+        lambda job: job.step("a", lambda: job.wait_for("b")),
+        in_job_transaction,
+    ],
+)
+def test_a_misuse_that_every_attempt_repeats_is_not_retried(client, handler):
+    assert only_run(client, handler).outcome == "dead"
+
+
 def test_too_many_steps(client, conn, job_id):
     def handle(job):
         query = "select pgq_sql.save_step(%s, %s, n::text) from generate_series(1, 1000) n"

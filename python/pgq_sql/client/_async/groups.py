@@ -10,11 +10,9 @@ from ...models import BlockedGroup, GroupSettings
 from .base import BaseClient
 
 _SETTINGS = """
-select * from (
-  select queue, group_key, group_limit, rate_limit, rate_interval, paused, paused_until
-  from {schema}.group_settings
-  where %(queue)s::text is null or queue = %(queue)s::text
-) s"""
+select queue, group_key, group_limit, rate_limit, rate_interval, paused, paused_until
+from {schema}.group_settings
+join (select %(queue)s::text) wanted (name) on wanted.name is null or wanted.name = queue"""
 
 
 class ControllingGroups(BaseClient):

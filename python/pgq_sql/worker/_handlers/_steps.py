@@ -118,7 +118,8 @@ class Steps:
         if timeout is not None:
             checked_delay(timeout, "timeout")
         if signal is not None:
-            _check_name("signal", signal)
+            with self._permanent(InvalidArgument):
+                _check_name("signal", signal)
         value = StepValue(f"wait {name!r}", annotation, self._loads)
         outcome, text = await self._wait(BegunWait(name, timeout, signal, is_sleep=False))
         with self._permanent(InvalidArgument, SignalTimeout):
@@ -293,9 +294,10 @@ class Steps:
         # A thread that a step has started does not inherit the step's context.
         running = sorted(self._state.running.copy()) if self._calls.blocking else []
         if step := self._enclosing.name if self._enclosing else next(iter(running), None):
-            raise InvalidState(
-                f"wait {name!r} cannot run inside step {step!r}", hint="Wait between steps."
-            )
+            with self._permanent(InvalidState):
+                raise InvalidState(
+                    f"wait {name!r} cannot run inside step {step!r}", hint="Wait between steps."
+                )
 
     async def _require_committed(self, name: str) -> None:
         """Reject a wait that would block on the lock of a step in the handler's own transaction."""
@@ -357,13 +359,15 @@ class Steps:
     # Steps and waits
 
     def _require_usable(self, kind: str, name: str) -> None:
-        _check_name("name", name)
+        with self._permanent(InvalidArgument):
+            _check_name("name", name)
         self._require_held(label := f"{kind} {name!r}")
         if self._job._transaction.conn is not None:
-            raise InvalidState(
-                f"{label} cannot run inside job.transaction()",
-                hint="That transaction acks the job. Open it after the last step and wait.",
-            )
+            with self._permanent(InvalidState):
+                raise InvalidState(
+                    f"{label} cannot run inside job.transaction()",
+                    hint="That transaction acks the job. Open it after the last step and wait.",
+                )
 
     def _require_held(self, label: str) -> None:
         require_not_waiting(self._job)
