@@ -27,6 +27,7 @@ from bench.scenarios import (
     router,
     sql,
     steps,
+    task_cpu,
     transfer,
     waiting,
     web,
@@ -198,6 +199,7 @@ SCENARIOS = [
     ),
     waiting.SCENARIO,
     steps.SCENARIO,
+    *task_cpu.SCENARIOS,
     router.SCENARIO,
     Scenario(
         "web",
