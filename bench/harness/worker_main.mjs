@@ -1,4 +1,5 @@
-// Runs a Node.js library's producer or worker. The arguments and output are those of worker_main.py.
+// Runs a Node.js library's producer or worker. The arguments and output are those of worker_main.py,
+// and for the role `handle` those of handlers_main.py.
 import { writeSync } from "node:fs";
 import { createInterface } from "node:readline";
 
@@ -8,7 +9,7 @@ const last = Number(argument);
 let calls = 0;
 
 function handler() {
-  if (++calls === 1 || calls === last || role === "wait") writeSync(1, `${now()}\n`);
+  if (++calls === last || (calls === 1 && role === "drain") || role === "wait") writeSync(1, `${now()}\n`);
 }
 
 async function produce(one, many) {
@@ -54,7 +55,8 @@ async function pgBoss() {
     );
   }
   const tuned = { batchSize: 5000, localConcurrency: 4, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 };
-  await boss.work("bench", role === "drain" ? tuned : {}, async (jobs) => jobs.forEach(handler));
+  if (role === "handle") writeSync(1, `${now()}\n`);
+  await boss.work("bench", role === "wait" ? {} : tuned, async (jobs) => jobs.forEach(handler));
 }
 
 await (name === "pg-boss" ? pgBoss() : graphileWorker());

@@ -21,6 +21,7 @@ from bench.harness.pgbench import Load
 from bench.harness.scenario import Row, Scenario
 from bench.harness.workers import PEERS, WORKERS
 from bench.scenarios import (
+    handlers,
     libraries,
     processes,
     resources,
@@ -198,6 +199,7 @@ SCENARIOS = [
         unit="% of first fifth",
     ),
     waiting.SCENARIO,
+    *handlers.SCENARIOS,
     steps.SCENARIO,
     *task_cpu.SCENARIOS,
     router.SCENARIO,

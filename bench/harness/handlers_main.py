@@ -1,0 +1,82 @@
+"""Run transactional or batch handlers: `handlers_main.py NAME URI handle JOBS`.
+
+The program prints the time before it starts to work, and when it handles the last of JOBS jobs.
+"""
+
+from __future__ import annotations
+
+import itertools
+import os
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg
+
+from pgq_sql import Batch, BatchConsumer, Client, RunningJob, Worker
+
+THREADS = 8
+"""The default concurrency of a worker."""
+LOOP_CLAIM = 100
+BATCH_SIZE, BATCH_THREADS = 1000, 4
+INSERT = "insert into effect (job) values (%s)"
+HANDLED = itertools.count(1)
+
+
+def report() -> None:
+    """Print the time in a single write, so that the lines of different threads stay apart."""
+    os.write(1, f"{time.monotonic()}\n".encode())
+
+
+def count_job() -> None:
+    """Report the last job."""
+    if next(HANDLED) == JOBS:
+        report()
+
+
+def insert(job: RunningJob) -> None:
+    """Insert a row in the job's transaction."""
+    count_job()
+    with job.transaction() as conn:
+        conn.execute(INSERT, (job.job_id,))
+
+
+def count_batch(batch: Batch) -> None:
+    """Count each job, as the handler of pg-boss does."""
+    for _ in batch:
+        count_job()
+
+
+def loop(worker: str) -> None:
+    """Do the work of `insert` with psycopg alone, until no job is ready."""
+    claim = "select * from pgq_sql.claim('bench', %s, %s)"
+    with psycopg.connect(URI, autocommit=True) as conn:
+        while jobs := conn.execute(claim, (worker, LOOP_CLAIM)).fetchall():
+            for job_id, token, *_ in jobs:
+                count_job()
+                with conn.transaction():
+                    conn.execute(INSERT, (job_id,))
+                    outcome = conn.execute("select pgq_sql.ack(%s, %s)", (job_id, token)).fetchone()
+                    if outcome != ("acked",):
+                        raise psycopg.Rollback
+
+
+def main() -> None:
+    """Run the contender."""
+    report()
+    if NAME == "psycopg loop":
+        with ThreadPoolExecutor(THREADS) as threads:
+            list(threads.map(loop, [f"loop {number}" for number in range(THREADS)]))
+        return
+    with Client(URI) as client:
+        if NAME == "BatchConsumer":
+            consumer = BatchConsumer(count_batch, size=BATCH_SIZE)
+            Worker(client, {"bench": consumer}, concurrency=BATCH_THREADS).run()
+        else:
+            Worker(client, {"bench": insert}, concurrency=THREADS).run()
+
+
+if __name__ == "__main__":
+    NAME, URI = sys.argv[1:3]
+    JOBS = int(sys.argv[4])
+    main()

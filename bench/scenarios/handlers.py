@@ -1,0 +1,88 @@
+"""Compares transactional handlers with a psycopg loop, and batch handlers with those of pg-boss.
+
+Both scenarios empty a full queue, and are timed from the start of the worker to the last commit.
+
+`transaction`: each job inserts a row and is acked in one transaction, in 8 threads. The worker has
+its default settings. Each thread of the loop claims 100 jobs, and for each sends BEGIN, the insert,
+`ack` (checking its outcome) and COMMIT. The loop renews no leases and has no timeouts.
+
+`batch`: handlers do nothing, and both sides keep finished jobs. `BatchConsumer` has `size=1000` and
+`concurrency=4` on a queue with `keep_done`. pg-boss has `batchSize: 5000`, `localConcurrency: 4`
+and `burstWhenBatchFull`.
+"""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from functools import partial
+
+from bench.harness.contenders import our_schema
+from bench.harness.scenario import Round, Row, Scenario, shuffled
+from bench.harness.server import Server, wait_until
+from bench.harness.workers import Library, available_peers
+
+FILL = 1000
+"""The number of jobs in each enqueue call."""
+TRANSACTION = Library(
+    "job.transaction()",
+    schema=lambda: f"{our_schema()} create table effect (job bigint primary key);",
+    program="handlers_main.py",
+)
+LOOP = replace(TRANSACTION, name="psycopg loop")
+BATCH = Library(
+    "BatchConsumer",
+    schema=partial(our_schema, ", keep_done => '1 day'"),
+    program="handlers_main.py",
+)
+BOSS = "pg-boss"
+
+
+def jobs_per_second(server: Server, library: Library, jobs: int, finished: str) -> float:
+    """Return the rate of one contender. The FROM clause `finished` must then have a row per job."""
+    producer = library if library.name == BOSS else Library("Client")
+    with server.database(library.schema()) as database, database.connect() as conn:
+        with producer.start(database, "produce") as process:
+            for _ in range(jobs // FILL):
+                process.enqueue(FILL)
+        conn.execute("vacuum analyze")
+        conn.execute("checkpoint")
+        with library.start(database, "handle", jobs) as worker:
+            start = worker.next_time()
+            worker.next_time()
+            wait_until(conn, f"select not exists (select from {library.unfinished})", 0.005)
+            seconds = time.monotonic() - start
+        [(rows,)] = conn.execute(f"select count(*) from {finished}".encode())
+        if rows != jobs:
+            raise RuntimeError(f"{library.name} left {rows} rows in {finished} after {jobs} jobs")
+    return jobs / seconds
+
+
+def transactions(server: Server, scale: float) -> Round:
+    """Return the jobs per second of the worker and of the loop."""
+    jobs = FILL * max(1, round(6 * scale))
+    return {
+        library.name: jobs_per_second(server, library, jobs, "effect")
+        for library in shuffled([TRANSACTION, LOOP])
+    }
+
+
+def batches(server: Server, scale: float) -> Round:
+    """Return the jobs per second of each batch handler."""
+    jobs = FILL * max(1, round(60 * scale))
+    history = {BATCH: "pgq_sql.done_job"}
+    history |= {peer: "pgboss.job" for peer in available_peers() if peer.name == BOSS}
+    return {
+        library.name: jobs_per_second(server, library, jobs, history[library])
+        for library in shuffled(history)
+    }
+
+
+SCENARIOS = [
+    Scenario(
+        "transaction",
+        transactions,
+        [Row("handlers that insert a row in job.transaction()", TRANSACTION.name, LOOP.name, 0.9)],
+    ),
+    Scenario("batch", batches, [Row("no-op batch handlers with history", BATCH.name, BOSS, 1.3)]),
+]
