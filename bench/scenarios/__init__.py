@@ -29,6 +29,7 @@ from bench.scenarios import (
     sql,
     steps,
     task_cpu,
+    task_processes,
     transfer,
     waiting,
     web,
@@ -202,6 +203,7 @@ SCENARIOS = [
     *handlers.SCENARIOS,
     steps.SCENARIO,
     *task_cpu.SCENARIOS,
+    *task_processes.SCENARIOS,
     router.SCENARIO,
     Scenario(
         "web",
