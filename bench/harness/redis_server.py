@@ -1,0 +1,38 @@
+"""A temporary Redis server for the libraries that use one as their broker."""
+
+from __future__ import annotations
+
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from bench.harness.server import TIMEOUT
+
+PROGRAM = "redis-server"
+HOST = "127.0.0.1"
+
+
+@contextmanager
+def temporary_redis() -> Iterator[tuple[str, int]]:
+    """Start Redis with default settings on a free loopback port, and yield its URL and PID."""
+    with socket.create_server((HOST, 0)) as probe:
+        port = probe.getsockname()[1]
+    with tempfile.TemporaryDirectory() as folder:
+        log = Path(folder, "log")
+        log.touch()
+        options = ["--bind", HOST, "--port", str(port), "--dir", folder, "--logfile", str(log)]
+        with subprocess.Popen([PROGRAM, *options]) as popen:
+            try:
+                # A connection would not show that this process is the one that has the port.
+                deadline = time.monotonic() + TIMEOUT
+                while "Ready to accept connections" not in log.read_text():
+                    if popen.poll() is not None or time.monotonic() > deadline:
+                        raise RuntimeError(f"{PROGRAM} did not start:\n{log.read_text()}")
+                    time.sleep(0.01)
+                yield f"redis://{HOST}:{port}/0", popen.pid
+            finally:
+                popen.kill()

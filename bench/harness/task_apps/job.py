@@ -1,0 +1,47 @@
+"""The handler and the settings that all applications share."""
+
+import asyncio
+import os
+import time
+from functools import cache
+from pathlib import Path
+
+import psycopg
+
+from bench.harness.task_apps.starts import open_starts
+
+URL = os.environ["BENCH_URL"]
+SLEEP = float(os.environ["BENCH_SLEEP"])
+STARTS = open_starts(Path(os.environ["BENCH_STARTS"]))
+ADDRESS = "customer@example.com"
+"""The second argument of every call."""
+PROCESSES = 2 if SLEEP else 1
+SLOTS = 16
+"""The concurrency of each worker process, if the handler sleeps."""
+
+
+def handle(number: int, address: str) -> None:
+    """Record the start of the job, and sleep."""
+    assert address == ADDRESS
+    STARTS[number] = time.monotonic()
+    if SLEEP:
+        time.sleep(SLEEP)
+
+
+async def async_handle(number: int, address: str) -> None:
+    """Record the start of the job, and sleep."""
+    assert address == ADDRESS
+    STARTS[number] = time.monotonic()
+    if SLEEP:
+        await asyncio.sleep(SLEEP)
+
+
+def count(rows: str) -> int:
+    """Count the rows of a FROM clause, if the server is PostgreSQL."""
+    [(found,)] = _connection().execute(f"select count(*) from {rows}".encode())
+    return found
+
+
+@cache
+def _connection() -> psycopg.Connection[tuple[int]]:
+    return psycopg.Connection[tuple[int]].connect(URL, autocommit=True)

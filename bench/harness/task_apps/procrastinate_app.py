@@ -1,0 +1,48 @@
+"""procrastinate with an async task, which saves a thread switch, and a synchronous producer."""
+
+from functools import cache
+from typing import Any
+
+import procrastinate
+import psycopg
+
+from bench.harness.task_apps import job
+
+PROCESSES = job.PROCESSES
+CONCURRENCY = job.SLOTS if job.SLEEP else 8
+app = procrastinate.App(
+    connector=procrastinate.PsycopgConnector(conninfo=job.URL, min_size=4, max_size=CONCURRENCY)
+)
+task = app.task(name="handle")(job.async_handle)
+
+
+@cache
+def _deferrer() -> Any:
+    app.open()
+    return task.configure()
+
+
+def install() -> None:
+    """Create the tables."""
+    with psycopg.connect(job.URL) as conn:
+        conn.execute(app.schema_manager.get_schema())
+
+
+def enqueue(number: int) -> None:
+    """Enqueue one job."""
+    _deferrer().defer(number=number, address=job.ADDRESS)
+
+
+def fill(jobs: int) -> None:
+    """Enqueue a backlog."""
+    _deferrer().batch_defer(*({"number": n, "address": job.ADDRESS} for n in range(jobs)))
+
+
+def unfinished() -> int:
+    """Count the unfinished jobs."""
+    return job.count("procrastinate_jobs")
+
+
+def work() -> None:
+    """Run a worker."""
+    app.run_worker(concurrency=CONCURRENCY, delete_jobs="successful")

@@ -1,0 +1,174 @@
+"""The task libraries that are compared, and control of their servers and processes."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from functools import cache
+from importlib.metadata import PackageNotFoundError, version
+from pathlib import Path
+
+from bench.harness import redis_server
+from bench.harness.contenders import our_schema
+from bench.harness.server import ROOT, TIMEOUT, Server
+from bench.harness.task_apps.starts import create_starts
+from bench.harness.workers import Process
+
+OVERRIDES = ("CELERY_", "DRAMATIQ_", "DJANGO_", "PROCRASTINATE_", "PGQ_")
+"""Prefixes of environment variables that could replace a library's settings or server."""
+
+
+@dataclass(frozen=True)
+class TaskLibrary:
+    """A library that enqueues calls of functions."""
+
+    name: str
+    distribution: str
+    app: str
+    """Its module in task_apps."""
+    backlog: int
+    """The number of no-op jobs that one worker finishes in a few seconds."""
+    on_redis: bool = False
+
+
+OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
+PEERS = [
+    TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1500),
+    TaskLibrary("Celery", "celery", "celery_app", 3000, on_redis=True),
+    TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True),
+    TaskLibrary("django-tasks-db", "django-tasks-db", "django_app", 600),
+]
+
+
+@cache
+def peer_versions() -> dict[str, str]:
+    """Return the version of each peer that can run, and print a message for each other one."""
+    found = {}
+    for peer in PEERS:
+        if peer.on_redis and not shutil.which(redis_server.PROGRAM):
+            print(f"skipping {peer.name}: it needs {redis_server.PROGRAM} on PATH")
+            continue
+        try:
+            found[peer.name] = version(peer.distribution)
+        except PackageNotFoundError:
+            print(f"skipping {peer.name}: it needs the extra bench-peers")
+    return found
+
+
+def available() -> list[TaskLibrary]:
+    """Return pgq_sql and the peers that can run on this machine."""
+    return [OURS, *(peer for peer in PEERS if peer.name in peer_versions())]
+
+
+class TaskQueue:
+    """A library's own database or Redis server, with a producer. `stack` ends all of them."""
+
+    def __init__(
+        self, stack: ExitStack, server: Server, library: TaskLibrary, jobs: int, sleep: float = 0
+    ) -> None:
+        """Prepare for `jobs` numbered jobs, whose handler sleeps for `sleep` seconds."""
+        self.library = library
+        self._stack = stack
+        self._processes: list[Process] = []
+        self._database = None
+        if library.on_redis:
+            url, self._server_pid = stack.enter_context(redis_server.temporary_redis())
+        else:
+            schema = our_schema() if library is OURS else ""
+            self._database = stack.enter_context(server.database(schema))
+            url = self._database.dsn
+            with self._database.connect() as conn:
+                self._server_pid = int(_stat(conn.info.backend_pid)[1])
+        path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "starts")
+        self.starts = create_starts(path, jobs)
+        self._environment = {
+            **{k: v for k, v in os.environ.items() if not k.upper().startswith(OVERRIDES)},
+            "PYTHONPATH": os.pathsep.join([str(ROOT / "python"), str(ROOT)]),
+            "BENCH_URL": url,
+            "BENCH_STARTS": str(path),
+            "BENCH_SLEEP": str(sleep),
+        }
+        self.producer = self.start()
+
+    def start(self) -> Process:
+        """Start a process that imports the library and waits for commands."""
+        process = self._stack.enter_context(_process_group(self.library, self._environment))
+        self._processes.append(process)
+        return process
+
+    def ask(self, *command: object) -> float:
+        """Run a command in the producer and return its answer."""
+        send(self.producer, *command)
+        return self.producer.next_time()
+
+    def analyze(self) -> None:
+        """Give PostgreSQL current statistics and a new checkpoint."""
+        if self._database:
+            with self._database.connect() as conn:
+                conn.execute("vacuum analyze")
+                conn.execute("checkpoint")
+
+    def wait_until_finished(self, jobs: int) -> None:
+        """Wait until `jobs` jobs have started and the server has no unfinished job."""
+        deadline = time.monotonic() + TIMEOUT
+        waiting = 0  # The lowest number of a job that may not have started.
+        while True:
+            while waiting < jobs and self.starts[waiting]:
+                waiting += 1
+            if waiting == jobs and not self.ask("unfinished"):
+                return
+            if any(process.popen.poll() is not None for process in self._processes):
+                raise RuntimeError(f"a process of {self.library.name} exited")
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"{self.library.name} did not finish its jobs in {TIMEOUT} s")
+            time.sleep(0.005)
+
+    def cpu_seconds(self) -> float:
+        """Return the CPU time of the server, the producer, the workers and their descendants."""
+        children, ticks = defaultdict[int, list[int]](list), {}
+        for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
+            with suppress(FileNotFoundError, ProcessLookupError):
+                fields = _stat(pid)
+                children[int(fields[1])].append(pid)
+                ticks[pid] = sum(map(int, fields[11:15]))  # Includes the children that ended.
+        pids = [self._server_pid, *(process.popen.pid for process in self._processes)]
+        for pid in pids:
+            pids.extend(children[pid])
+        return sum(ticks[pid] for pid in pids) / os.sysconf("SC_CLK_TCK")
+
+
+def send(process: Process, *command: object) -> None:
+    """Send one of the commands of task_apps/__main__.py."""
+    assert process.popen.stdin
+    process.popen.stdin.write(f"{' '.join(map(str, command))}\n".encode())
+
+
+def _stat(pid: int) -> list[bytes]:
+    """Return the fields of /proc/PID/stat that follow the program's name."""
+    return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+
+
+@contextmanager
+def _process_group(library: TaskLibrary, environment: dict[str, str]) -> Iterator[Process]:
+    with subprocess.Popen(
+        [sys.executable, "-m", "bench.harness.task_apps", library.app],
+        bufsize=0,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        env=environment,
+        process_group=0,
+    ) as popen:
+        try:
+            yield Process(library.name, popen)
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(popen.pid, signal.SIGKILL)
