@@ -54,6 +54,14 @@ def enqueue_many(n: int, options: str = "") -> Load:
     return Load(our_schema, f"select job_id from {call};", n)
 
 
+def bare_insert(payloads: str, clock: str = "now()") -> str:
+    """Return a statement that writes the rows of an enqueue_many into the first queue."""
+    return (
+        "insert into pgq_sql.job (lane_id, run_at, enqueued_at, settings, payload)"
+        f" select pgq_sql._lane_id(1), {clock}, {clock}, 1, unnest({payloads}) returning id"
+    )
+
+
 def send_batch(n: int) -> Load:
     """Send a batch of pgmq messages."""
     call = f"pgmq.send_batch('bench', array_fill({PAYLOAD}, array[{n}]))"

@@ -19,6 +19,8 @@ from bench.harness.server import TIMEOUT, Connection, Server, wait_until
 
 SESSIONS = """select count(*) from pg_stat_activity
     where datname = current_database() and application_name = 'pgbench'"""
+WARM_UP = 30
+"""Executions of the script per session after which the warm-up ends early."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +59,7 @@ class Pgbench:
         wait_until(self.conn, f"select ({SESSIONS} and state = 'active') = 0")
         self.slices.append((start, time.time()))
         if fill := self.load.fill:
-            consumed = self._log().count("\n") * self.load.jobs
+            consumed = self.executions() * self.load.jobs
             while self.refilled < consumed:
                 self.conn.execute(fill.script.encode())
                 self.refilled += fill.jobs
@@ -76,6 +78,10 @@ class Pgbench:
             ((bisect(ends, end) - bisect(ends, start)) * self.load.jobs, end - start)
             for start, end in self.slices
         ]
+
+    def executions(self) -> int:
+        """Return the number of executions of the script that pgbench has logged so far."""
+        return self._log().count("\n")
 
     def _log(self) -> str:
         return "".join(file.read_text() for file in self.folder.glob("pgbench_log.*"))
@@ -108,8 +114,10 @@ def pgbench(database: Server, load: Load) -> Iterator[Pgbench]:
                     time.sleep(0.005)
                 running = Pgbench(load, conn, process, Path(folder))
                 # Each session first compiles the functions and plans their statements.
-                for _ in range(max(2, load.clients // 2)):
+                for done in range(1, max(2, load.clients // 2) + 1):
                     running.run(0.1)
+                    if done >= 2 and running.executions() >= WARM_UP * load.clients:
+                        break
                 running.slices.clear()
                 yield running
             finally:

@@ -19,8 +19,8 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql._db._launcher import Cluster, find_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
-CONNECTIONS = 120
-"""max_connections, for 100 clients plus monitoring. All other settings keep their defaults."""
+CONNECTIONS = 220
+"""max_connections, for two contenders with 100 clients each. Other settings keep their defaults."""
 
 TIMEOUT = 60
 """Seconds to wait for a contender to make progress."""

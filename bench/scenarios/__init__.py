@@ -21,8 +21,12 @@ from bench.harness.pgbench import Load
 from bench.harness.scenario import Row, Scenario
 from bench.harness.workers import PEERS, WORKERS
 from bench.scenarios import (
+    bare_insert,
+    claimers,
+    disk,
     handlers,
     libraries,
+    life,
     processes,
     resources,
     router,
@@ -64,7 +68,6 @@ HELD = {
     "rates of ten groups": lifecycle(enqueue_many(10, TEN_GROUPS), claim(10, sql.GROUP_RATE)),
     "ten reused dedup keys": lifecycle(enqueue_many(10, TEN_KEYS), claim(10)),
 }
-CLAIMERS = {f"{n} claimers": replace(claim(10), clients=n) for n in (100, 8)}
 # Only one session claims, and the groups take turns. Otherwise claims can return short batches.
 GROUP_KEYS = """, group_keys => array(
     select mod((select coalesce(max(id), 0) from pgq_sql.job) + n, 10000)::text
@@ -175,11 +178,10 @@ SCENARIOS = [
         unit="% of a core",
         lower_is_better=True,
     ),
-    Scenario(
-        "claimers",
-        partial(sql.throughput, CLAIMERS, slices=4, seconds=0.5),
-        [Row("100 claimers, batches of 10", "100 claimers", "8 claimers", 0.7)],
-    ),
+    *life.SCENARIOS,
+    *claimers.SCENARIOS,
+    *disk.SCENARIOS,
+    *bare_insert.SCENARIOS,
     Scenario(
         "processes",
         processes.measure,
