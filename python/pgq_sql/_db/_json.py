@@ -117,7 +117,7 @@ def round_trip(custom_dumps: Dumps | None, custom_loads: Loads | None, value: ob
 
 def _as_stored(value: object) -> object:
     if isinstance(value, str):
-        if "\0" in value or not _is_encodable(value):
+        if not is_storable_text(value):
             raise ValueError
     elif isinstance(value, float):
         if not math.isfinite(value):
@@ -148,6 +148,11 @@ def _with_decimal_place(match: re.Match[str]) -> str:
 def _unescape(match: re.Match[str]) -> str:
     text: str = json.loads(f'"{match[1]}"') if match[1] else match[0]
     return text if _is_encodable(text) else match[0]
+
+
+def is_storable_text(text: str) -> bool:
+    """Return whether jsonb can store a string."""
+    return "\0" not in text and (text.isascii() or _is_encodable(text))
 
 
 def _is_storable(text: str) -> bool:

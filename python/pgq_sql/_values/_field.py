@@ -24,11 +24,11 @@ except ModuleNotFoundError as error:
 
 from . import _unset
 from ._comparison import Comparison
+from ._plain import EXACT_FLOAT, NotPlain, copier
 
 CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
 
 _UNSET_KEY = to_json(_unset.KEY)
-_EXACT_FLOAT = 2**53
 _HINT = (
     "Annotate it with its exact type, and give the classes of a union a Literal field that"
     " distinguishes them. Secret types cannot be stored."
@@ -41,7 +41,7 @@ class Field:
     def __init__(self, label: str, annotation: object, *, tuples_as_lists: bool = False) -> None:
         self.label = label
         self._comparison = partial(Comparison, tuples_as_lists=tuples_as_lists)
-        self._annotation = annotation
+        self._copy_plain = copier(annotation)
         # pydantic rejects a configuration for a model, but accepts one for a list of models.
         container: Any = GenericAlias(list, (annotation,))
         try:
@@ -52,8 +52,11 @@ class Field:
 
     def encode(self, value: object) -> object:
         """Return the JSON value, after checking that `decode` restores the original from it."""
-        if type(value) is self._annotation and _is_plain(value):
-            return value
+        if self._copy_plain:
+            try:
+                return self._copy_plain(value)
+            except NotPlain:
+                pass
         return self.encode_valid(value, self.validate(value))
 
     def validate(self, value: object) -> object:
@@ -90,6 +93,11 @@ class Field:
 
     def decode(self, value: object) -> Any:
         """Return the Python value for a JSON value."""
+        if self._copy_plain:
+            try:
+                return self._copy_plain(value)
+            except NotPlain:
+                pass
         try:
             text = to_json([value])
             decoded = self._adapter.validate_json(text)[0]
@@ -139,19 +147,12 @@ class Field:
         )
 
 
-def _is_plain(value: object) -> bool:
-    """Return whether a value is its own JSON value and needs no check."""
-    if type(value) is str:
-        return value.isascii() and "\0" not in value
-    return type(value) in (int, bool) and -_EXACT_FLOAT < value < _EXACT_FLOAT  # type: ignore[operator]
-
-
 def _loses_digits(value: object, valid: object) -> bool:
     """Return whether validation has rounded an integer to a float."""
     with suppress(Exception):  # an array's == has no truth value
         if value == valid:
             return False
-    floats = {one for one in _parts(valid) if isinstance(one, float) and abs(one) >= _EXACT_FLOAT}
+    floats = {one for one in _parts(valid) if isinstance(one, float) and abs(one) >= EXACT_FLOAT}
     large = (one for one in _parts(value) if isinstance(one, int) and one.bit_length() < 1024)
     return bool(floats) and any(float(one) in floats and float(one) != one for one in large)
 
