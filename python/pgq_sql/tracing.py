@@ -132,6 +132,7 @@ def _header_places(function: str, arguments: dict[str, object]) -> list[tuple[An
     """
     if function == "enqueue_tree":
         return [(node, "headers") for node in _nodes(arguments["tree"])]
+    arguments.setdefault("headers", None)
     if function != "enqueue_many":
         return [(arguments, "headers")]
     given, payloads = arguments["headers"], arguments["payloads"]

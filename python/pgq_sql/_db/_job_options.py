@@ -10,7 +10,7 @@ from .._options import JOB_OPTIONS, OPTIONS
 from .._sql_interface import FUNCTIONS
 from ..batches import BatchItem
 from ..errors import InvalidArgument
-from ._statements import ADAPTERS, LONGEST_MS, aware
+from ._statements import ADAPTERS, LONGEST_MS, aware, sent_as_null
 
 # Outboxes and batch items also put arguments of `enqueue` into JSON.
 _TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in OPTIONS.items()}
@@ -19,15 +19,20 @@ _TYPES = FUNCTIONS["enqueue"].arguments | {name: option.type for name, option in
 def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, object]:
     """Return a function's arguments from the `locals()` of its method.
 
-    The keywords for which the function has no argument are added to its `options`.
+    The keywords for which the function has no argument are added to its `options`. Arguments that
+    the statement would omit are left out.
     """
-    arguments = {name: given[name] for name in FUNCTIONS[function].arguments}
-    keywords = {
-        name: value
-        for name in OPTIONS
-        if (value := given.get(name)) is not None and name not in arguments
-    }
-    arguments["options"] = with_options(_plain_durations(given["options"]), keywords)
+    names, always = FUNCTIONS[function].arguments, sent_as_null(function)
+    arguments, keywords = {}, {}
+    for name, value in given.items():
+        if value is None and name not in always:
+            continue
+        if name in names:
+            arguments[name] = value
+        elif name in OPTIONS:
+            keywords[name] = value
+    if keywords or "options" in arguments:
+        arguments["options"] = with_options(_plain_durations(given["options"]), keywords)
     return arguments
 
 

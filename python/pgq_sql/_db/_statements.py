@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from functools import partial
+from functools import cache, partial
 from typing import TypeAlias
 from uuid import UUID
 
@@ -58,12 +58,8 @@ class Statements:
         A required one is sent as NULL, because the function's own error is clearer than "function
         does not exist".
         """
-        required = FUNCTIONS[function].required
-        given = {
-            name: value
-            for name, value in arguments.items()
-            if value is not None or name in required or name in NULLABLE
-        }
+        always = sent_as_null(function)
+        given = [name for name, value in arguments.items() if value is not None or name in always]
         key = (function, *given)
         # Cached because building the statement and its adapters is a large part of a call's cost.
         cached = self._calls.get(key)
@@ -72,7 +68,11 @@ class Statements:
             adapters = [(name, self._adapter(name, types[name])) for name in given]
             cached = self._calls[key] = self._text(function, given), adapters
         text, adapters = cached
-        return text, {name: adapt(name, given[name]) for name, adapt in adapters}
+        values: Values = {}
+        for name, adapt in adapters:
+            value = arguments[name]
+            values[name] = None if value is None and name not in NULLABLE else adapt(name, value)
+        return text, values
 
     def fill(self, template: str) -> bytes:
         """Replace `{schema}` in a statement with the quoted schema name."""
@@ -89,10 +89,9 @@ class Statements:
 
     def _adapter(self, name: str, kind: str) -> Adapter:
         if name == "filter":
-            return _or_null(self._filter)
+            return self._filter
         element = kind.removesuffix("[]")
-        adapt = self._adapters[kind] if element == kind else partial(self._array, element)
-        return adapt if name in NULLABLE else _or_null(adapt)
+        return self._adapters[kind] if element == kind else partial(self._array, element)
 
     def _filter(self, name: str, conditions: object) -> str:
         """Encode each value separately, so that `dumps` receives it as it would a payload."""
@@ -120,12 +119,14 @@ class Statements:
         return [None if item is None else next(texts) for item in items]
 
 
+@cache
+def sent_as_null(function: str) -> frozenset[str]:
+    """Return the arguments that a call passes even if they are None."""
+    return NULLABLE.union(FUNCTIONS[function].required)
+
+
 def _placeholder(name: str, kind: str) -> str:
     return _KEEP_DEAD if name == "keep_dead" else f"%({name})s::{kind}"
-
-
-def _or_null(adapt: Adapter) -> Adapter:
-    return lambda name, value: None if value is None else adapt(name, value)
 
 
 def _text(name: str, value: object) -> str:

@@ -104,31 +104,8 @@ class OwnConnections:
         # Threads and event loops share this list without a lock, through pop and append.
         self._idle: list[AsyncConnection[Any]] = []
 
-    @asynccontextmanager
-    async def connection(self) -> AsyncIterator[AsyncConnection[Any]]:
-        slots, idle, conn = self._slots(), self._idle, None
-        await slots.acquire(self._limit, self._blocking)
-        try:
-            while (conn := self._pop_idle()) is not None and not self._sessions.can_serve(conn):
-                await conn.close()
-            if conn is None:
-                conn = await self._connect()
-                self._sessions.register(conn)
-                if self._eager and slots.in_use + len(idle) < self._limit:
-                    with suppress(OperationalError):
-                        async with self.connection():
-                            pass
-            yield conn
-        except REFUSALS as refusal:
-            if conn is not None and idle is self._idle:
-                await _discard_if_stale(self._sessions, conn, refusal)
-            raise
-        finally:
-            if idle is self._idle:  # otherwise the slot and the connection belong to the parent
-                try:
-                    await self._put_back(conn)
-                finally:
-                    await slots.release()
+    def connection(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
+        return _Loan(self)
 
     async def close(self) -> None:
         self._closed = True
@@ -156,6 +133,52 @@ class OwnConnections:
             await conn.close()
         if self._closed:
             await self.close()
+
+
+class _Loan:
+    """Lends one connection of a pool. Every call needs one, and a generator would be slower."""
+
+    def __init__(self, pool: OwnConnections) -> None:
+        self._pool = pool
+        self._conn: AsyncConnection[Any] | None = None
+
+    async def __aenter__(self) -> AsyncConnection[Any]:
+        pool = self._pool
+        self._slots, self._idle = pool._slots(), pool._idle
+        await self._slots.acquire(pool._limit, pool._blocking)
+        try:
+            while (conn := pool._pop_idle()) is not None:
+                self._conn = conn
+                if pool._sessions.can_serve(conn):
+                    return conn
+                await conn.close()
+            return await self._open()
+        except BaseException as error:
+            await self.__aexit__(type(error), error, None)
+            raise
+
+    async def _open(self) -> AsyncConnection[Any]:
+        pool = self._pool
+        conn = self._conn = await pool._connect()
+        pool._sessions.register(conn)
+        if pool._eager and self._slots.in_use + len(self._idle) < pool._limit:
+            with suppress(OperationalError):
+                async with pool.connection():
+                    pass
+        return conn
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        pool, conn = self._pool, self._conn
+        if self._idle is not pool._idle:
+            return  # the slot and the connection belong to the parent process
+        try:
+            try:
+                if conn is not None and isinstance(error, REFUSALS):
+                    await _discard_if_stale(pool._sessions, conn, error)
+            finally:
+                await pool._put_back(conn)
+        finally:
+            await self._slots.release()
 
 
 class PoolConnections:

@@ -25,7 +25,7 @@ from ...errors import Closed, InvalidState, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
-from .isolation import queue_transaction, read_committed
+from .isolation import needs_transaction, queue_transaction, read_committed
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -279,12 +279,21 @@ class Database:
         """Run a statement in its own transaction. Repeat it once if a stale session refuses it."""
         own = None
         try:
-            async with self.source.connection() as own, read_committed(own):
-                return await self._fetch(own, text, values)
+            async with self.source.connection() as own:
+                return await self._fetch_committed(own, text, values)
         except REFUSALS as refusal:
             if own is None or not own.closed or not may_repeat(refusal):
                 raise
-        async with self.source.connection() as own, read_committed(own):
+        async with self.source.connection() as own:
+            return await self._fetch_committed(own, text, values)
+
+    async def _fetch_committed(
+        self, own: AsyncConnection[Any], text: bytes, values: Values
+    ) -> list[Row]:
+        # Equivalent to read_committed(), without the cost of a context manager in each call.
+        if not await needs_transaction(own):
+            return await self._fetch(own, text, values)
+        async with queue_transaction(own):
             return await self._fetch(own, text, values)
 
     async def _fetch(self, own: AsyncConnection[Any], text: bytes, values: Values) -> list[Row]:

@@ -88,15 +88,18 @@ async def read_committed(conn: AsyncConnection[Any]) -> AsyncIterator[None]:
 
     An open transaction or pipeline keeps its level.
     """
-    if (
-        conn.pgconn.transaction_status != TransactionStatus.IDLE
-        or conn.pgconn.pipeline_status
-        or (conn.autocommit and (await inspect_session(conn)).read_committed)
-    ):
-        yield
-    else:
+    if await needs_transaction(conn):
         async with queue_transaction(conn):
             yield
+    else:
+        yield
+
+
+async def needs_transaction(conn: AsyncConnection[Any]) -> bool:
+    """Return whether `read_committed` would begin a transaction."""
+    if conn.pgconn.transaction_status != TransactionStatus.IDLE or conn.pgconn.pipeline_status:
+        return False
+    return not (conn.autocommit and (await inspect_session(conn)).read_committed)
 
 
 @asynccontextmanager

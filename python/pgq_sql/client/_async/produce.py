@@ -84,7 +84,8 @@ class Producing(BaseClient):
         `keep_dead` overrides how long the queue keeps the job if it dies. `timedelta.max` means
         forever. It requires schema release 0003.
         """
-        return Enqueued(*await self._row(conn, "enqueue", **sql_arguments("enqueue", locals())))
+        rows = await self._rows(conn, "enqueue", **sql_arguments("enqueue", locals()))
+        return Enqueued(*rows[0])
 
     async def enqueue_many(
         self,

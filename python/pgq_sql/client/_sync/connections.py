@@ -102,30 +102,8 @@ class OwnConnections:
         # Threads and event loops share this list without a lock, through pop and append.
         self._idle: list[Connection[Any]] = []
 
-    @contextmanager
-    def connection(self) -> Iterator[Connection[Any]]:
-        slots, idle, conn = self._slots(), self._idle, None
-        slots.acquire(self._limit, self._blocking)
-        try:
-            while (conn := self._pop_idle()) is not None and not self._sessions.can_serve(conn):
-                conn.close()
-            if conn is None:
-                conn = self._connect()
-                self._sessions.register(conn)
-                if self._eager and slots.in_use + len(idle) < self._limit:
-                    with suppress(OperationalError), self.connection():
-                        pass
-            yield conn
-        except REFUSALS as refusal:
-            if conn is not None and idle is self._idle:
-                _discard_if_stale(self._sessions, conn, refusal)
-            raise
-        finally:
-            if idle is self._idle:  # otherwise the slot and the connection belong to the parent
-                try:
-                    self._put_back(conn)
-                finally:
-                    slots.release()
+    def connection(self) -> AbstractContextManager[Connection[Any]]:
+        return _Loan(self)
 
     def close(self) -> None:
         self._closed = True
@@ -153,6 +131,51 @@ class OwnConnections:
             conn.close()
         if self._closed:
             self.close()
+
+
+class _Loan:
+    """Lends one connection of a pool. Every call needs one, and a generator would be slower."""
+
+    def __init__(self, pool: OwnConnections) -> None:
+        self._pool = pool
+        self._conn: Connection[Any] | None = None
+
+    def __enter__(self) -> Connection[Any]:
+        pool = self._pool
+        self._slots, self._idle = pool._slots(), pool._idle
+        self._slots.acquire(pool._limit, pool._blocking)
+        try:
+            while (conn := pool._pop_idle()) is not None:
+                self._conn = conn
+                if pool._sessions.can_serve(conn):
+                    return conn
+                conn.close()
+            return self._open()
+        except BaseException as error:
+            self.__exit__(type(error), error, None)
+            raise
+
+    def _open(self) -> Connection[Any]:
+        pool = self._pool
+        conn = self._conn = pool._connect()
+        pool._sessions.register(conn)
+        if pool._eager and self._slots.in_use + len(self._idle) < pool._limit:
+            with suppress(OperationalError), pool.connection():
+                pass
+        return conn
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        pool, conn = self._pool, self._conn
+        if self._idle is not pool._idle:
+            return  # the slot and the connection belong to the parent process
+        try:
+            try:
+                if conn is not None and isinstance(error, REFUSALS):
+                    _discard_if_stale(pool._sessions, conn, error)
+            finally:
+                pool._put_back(conn)
+        finally:
+            self._slots.release()
 
 
 class PoolConnections:

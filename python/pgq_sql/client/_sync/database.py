@@ -25,7 +25,7 @@ from ...errors import Closed, InvalidState, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
-from .isolation import queue_transaction, read_committed
+from .isolation import needs_transaction, queue_transaction, read_committed
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -275,12 +275,19 @@ class Database:
         """Run a statement in its own transaction. Repeat it once if a stale session refuses it."""
         own = None
         try:
-            with self.source.connection() as own, read_committed(own):
-                return self._fetch(own, text, values)
+            with self.source.connection() as own:
+                return self._fetch_committed(own, text, values)
         except REFUSALS as refusal:
             if own is None or not own.closed or not may_repeat(refusal):
                 raise
-        with self.source.connection() as own, read_committed(own):
+        with self.source.connection() as own:
+            return self._fetch_committed(own, text, values)
+
+    def _fetch_committed(self, own: Connection[Any], text: bytes, values: Values) -> list[Row]:
+        # Equivalent to read_committed(), without the cost of a context manager in each call.
+        if not needs_transaction(own):
+            return self._fetch(own, text, values)
+        with queue_transaction(own):
             return self._fetch(own, text, values)
 
     def _fetch(self, own: Connection[Any], text: bytes, values: Values) -> list[Row]:

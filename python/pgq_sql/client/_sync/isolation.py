@@ -88,15 +88,18 @@ def read_committed(conn: Connection[Any]) -> Iterator[None]:
 
     An open transaction or pipeline keeps its level.
     """
-    if (
-        conn.pgconn.transaction_status != TransactionStatus.IDLE
-        or conn.pgconn.pipeline_status
-        or (conn.autocommit and (inspect_session(conn)).read_committed)
-    ):
-        yield
-    else:
+    if needs_transaction(conn):
         with queue_transaction(conn):
             yield
+    else:
+        yield
+
+
+def needs_transaction(conn: Connection[Any]) -> bool:
+    """Return whether `read_committed` would begin a transaction."""
+    if conn.pgconn.transaction_status != TransactionStatus.IDLE or conn.pgconn.pipeline_status:
+        return False
+    return not (conn.autocommit and (inspect_session(conn)).read_committed)
 
 
 @contextmanager
