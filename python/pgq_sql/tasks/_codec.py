@@ -29,6 +29,9 @@ class Codec:
         self._hint_for = hint_for
         self._label = label = f"task {name}"
         self._signature = signature(function)
+        parameters = self._signature.parameters.values()
+        self._positional = [one.name for one in parameters if one.kind is not one.KEYWORD_ONLY]
+        self._required = {one.name for one in parameters if one.default is one.empty}
         hints = annotations_of(name, function)
         self._fields = {
             key: Field(f"{label}: argument {key}", hints.get(key, Any))
@@ -92,6 +95,12 @@ class Codec:
         return {key: self._fields[key].decode(one) for key, one in self._bind((), payload).items()}
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Mapping[str, object]:
+        """Return the given arguments by name, in the order of the parameters."""
+        given = dict(zip(self._positional, args, strict=False), **kwargs)
+        bound = {key: given[key] for key in self._fields if key in given}
+        if len(bound) == len(args) + len(kwargs) and bound.keys() >= self._required:
+            return bound
+        # Signature.bind is several times slower, but explains what is wrong.
         try:
             return self._signature.bind(*args, **kwargs).arguments
         except TypeError as error:

@@ -41,11 +41,14 @@ def checked(options: Mapping[str, Any]) -> dict[str, Any]:
 def merged(*layers: Mapping[str, Any]) -> dict[str, Any]:
     """Combine options. A later layer overrides an earlier one, and adds to its headers."""
     result: dict[str, Any] = {}
+    headers: dict[str, Any] = {}
     for layer in layers:
         if layer.get("run_at") is not None:
             result["delay"] = None  # an earlier delay would override run_at
-        headers = {**result.get("headers", {}), **(layer.get("headers") or {})}
-        result |= {**layer, "headers": headers}
+        result |= layer
+        if added := layer.get("headers"):
+            headers = {**headers, **added}
+    result["headers"] = headers
     return result
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
@@ -158,6 +157,7 @@ class Task(Generic[P, R, T]):
         self._original: object = unwrap(function)
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
         self._overrides: dict[str, Any] = {}
+        self._merged = self._defaults
         self._commits_alone = False
         # Annotations may refer to classes that are defined after the function.
         self._codec = cache(partial(Codec, name, function, registry._argument_hint))
@@ -188,7 +188,7 @@ class Task(Generic[P, R, T]):
     @property
     def queue(self) -> str:
         """The queue that receives the task's jobs."""
-        return cast("str", self._options()["queue"])
+        return cast("str", self._merged["queue"])
 
     def using(
         self,
@@ -204,10 +204,11 @@ class Task(Generic[P, R, T]):
         """
         if autocommit and conn is not None:
             raise InvalidArgument("conn and autocommit cannot be combined")
-        clone, joined = copy.copy(self), {}
+        clone, joined = self.__copy__(), {}
         if autocommit or conn is not None:
             clone._commits_alone, joined = autocommit, {"conn": conn}
         clone._overrides = merged(self._overrides, checked(options), joined)
+        clone._merged = merged(self._defaults, clone._overrides)
         return clone
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
@@ -217,17 +218,23 @@ class Task(Generic[P, R, T]):
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        with self._registry._enqueue_hints():
+        try:
             client = self._producer(self._registry._clients.sync)
             row = client.enqueue(payload=payload, **self._options())
+        except Exception:
+            with self._registry._enqueue_hints():  # too slow to enter for every job
+                raise
         return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        with self._registry._enqueue_hints():
+        try:
             client = self._producer(self._registry._clients.async_)
             row = await client.enqueue(payload=payload, **self._options())
+        except Exception:
+            with self._registry._enqueue_hints():
+                raise
         return TaskJob(self, row.job_id, row.outcome)
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
@@ -259,7 +266,8 @@ class Task(Generic[P, R, T]):
         )
 
     def _options(self) -> dict[str, Any]:
-        return merged(self._defaults, self._overrides)
+        """Return a copy of the options, whose headers a subclass of the client may change."""
+        return {**self._merged, "headers": self._merged["headers"].copy()}
 
     def _batch(self, calls: Iterable[Call]) -> dict[str, Any]:
         shared, payloads, jobs = self._options(), [], []
