@@ -12,10 +12,10 @@ import traceback
 from importlib.metadata import version
 from pathlib import Path
 
-from bench.harness import node
+from bench.harness import node, task_queues
 from bench.harness.contenders import pgmq_file
 from bench.harness.server import ROOT, Server
-from bench.report import page, results
+from bench.report import page, results, tables
 from bench.scenarios import SCENARIOS, steps
 
 QUICK_SCALE = 0.05
@@ -31,6 +31,7 @@ def environment(server: Server, rounds: int) -> str:
         "Python": platform.python_version(),
         **{name: version(name) for name in ("pgq_sql", "psycopg", "pgqueuer")},
         "pgmq": pgmq_file("VERSION").strip(),
+        **task_queues.peer_versions(),
         **({"DBOS": found} if (found := steps.dbos_version()) else {}),
         **({"Node.js": found, **node.PACKAGES} if (found := node.version()) else {}),
     }
@@ -52,9 +53,9 @@ def main() -> int:
         nargs="+",
         choices=names,
         metavar="SCENARIO",
-        help=", ".join(names),
+        help=", ".join(each.name + "*" * each.long for each in SCENARIOS),
     )
-    parser.add_argument("--long", action="store_true", help="include the long scenarios")
+    parser.add_argument("--long", action="store_true", help="include the scenarios marked *")
     parser.add_argument("--repeat", type=int, default=3, help="number of rounds (default: 3)")
     parser.add_argument("--quick", action="store_true", help="one short round, into build/bench")
     options = parser.parse_args()
@@ -65,25 +66,27 @@ def main() -> int:
         root, scale, repeat = ROOT / "build/bench", QUICK_SCALE, 1
     chosen = options.only or [each.name for each in SCENARIOS if options.long or not each.long]
     failed = []
+    run_start = time.monotonic()
     with Server.temporary() as server:
         about = environment(server, repeat)
-        print(about, page.table([]), sep="\n")
+        print(about, tables.OUTPUT_HEADER, sep="\n")
         for scenario in (each for each in SCENARIOS if each.name in chosen):
             start = time.monotonic()
             try:
                 rounds = [scenario.measure(server, scale) for _ in range(repeat)]
                 rounds = [{name: round(each[name], 3) for name in sorted(each)} for each in rounds]
                 result = results.Result(environment=about, rounds=rounds)
-                rows = results.comparisons({scenario.name: result})
+                lines = list(map(tables.output_line, results.comparisons({scenario.name: result})))
             except Exception:
                 failed.append(scenario.name)
                 traceback.print_exc()
                 continue
             results.save(root, scenario.name, result)
-            print(*page.table(rows).splitlines()[2:], sep="\n", flush=True)
+            print(*lines, sep="\n", flush=True)
             print(f"{scenario.name} took {time.monotonic() - start:.0f} s", file=sys.stderr)
     page.write(root)
     print(f"updated {root / 'docs/performance.md'}")
+    print(f"the run took {(time.monotonic() - run_start) / 60:.1f} minutes")
     if failed:
         print(f"failed, and not updated: {' '.join(failed)}")
     return len(failed)

@@ -23,8 +23,7 @@ class Row:
     ours: str
     against: str
     target: float | None = None
-    headline: bool = False
-    """If true, the README shows the row."""
+    """The ratio that we aim for. Only the benchmark's own output shows it."""
     unit: str | None = None
     """Overrides the scenario's unit."""
     lower_is_better: bool | None = None

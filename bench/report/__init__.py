@@ -1,1 +1,1 @@
-"""Generates docs/performance.md and its plot."""
+"""Generates docs/performance.md and its plots."""

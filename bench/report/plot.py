@@ -1,37 +1,72 @@
-"""The plot of all ratios."""
+"""Plots the tables of the page. A bar is a median, and a line the range of the rounds."""
 
 from __future__ import annotations
 
-from pathlib import Path
+from math import ceil
+from statistics import median
 
+from matplotlib.axes import Axes
 from matplotlib.figure import Figure
-from matplotlib.ticker import NullLocator
+from matplotlib.ticker import MaxNLocator
 
-from bench.report.results import Comparison
+from bench.report.layout import Measured
+from bench.report.tables import number
+
+OURS, OTHERS = "#2f74b5", "#b8bec6"
+WIDTH = 9
+BAR_HEIGHT = 0.24
 
 
-def plot(rows: list[Comparison], path: Path) -> None:
-    """Draw a bar per row. Ratios of costs are inverted, so that right is always better."""
-    figure = Figure(figsize=(10, 1.2 + 0.25 * len(rows)), layout="constrained")
+def against_peers(lines: Measured) -> Figure:
+    """Draw a panel for each line, with a bar for each library."""
+    columns = 3 if len(lines) == 3 else 2
+    bars = 1 + max(map(len, lines.values()))
+    height = 0.95 + BAR_HEIGHT * bars
+    grid = ceil(len(lines) / columns), columns
+    figure = Figure(figsize=(WIDTH, height * grid[0]))
+    figure.set_layout_engine("constrained", h_pad=0.08)
+    # The panels of one scenario, such as those for 8 and 100 sessions, share a scale.
+    shared = len({(line.scenario, rows[0].unit) for line, rows in lines.items()}) == 1
+    first = None
+    for position, (line, rows) in enumerate(lines.items(), 1):
+        axes = figure.add_subplot(*grid, position, sharex=first if shared else None)
+        first = first or axes
+        _bar(axes, "pgq_sql", [ours for ours, _ in rows[0].rounds], OURS)
+        for row in rows:
+            _bar(axes, row.peer, [theirs for _, theirs in row.rounds], OTHERS)
+        # A bar that is far shorter than the others is legible only by its value.
+        values = [rows[0].ours, *(row.theirs for row in rows)]
+        for y, value in enumerate(values):
+            if value < max(values) / 20:
+                axes.text(max(values) / 15, y, number(value), va="center", fontsize=9)
+        better = "lower" if rows[0].lower_is_better else "higher"
+        axes.set_title(line.label.replace("`", ""), loc="left", fontsize=10, fontweight="bold")
+        _finish(axes, bars, f"{rows[0].unit}; {better} is better")
+    return figure
+
+
+def against_baselines(lines: Measured) -> Figure:
+    """Draw a bar for the ratio of each line."""
+    figure = Figure(figsize=(WIDTH, 0.7 + BAR_HEIGHT * len(lines)), layout="constrained")
     axes = figure.subplots()
-    axes.use_sticky_edges = False
-    for y, each in enumerate(rows):
-        power = -1 if each.lower_is_better else 1
-        axes.barh(
-            y, each.ratio**power - 1, left=1, color="#6aa6d6" if each.reaches(1) else "#f0a05a"
-        )
-        axes.plot([min(each.ratios) ** power, max(each.ratios) ** power], [y, y], color="0.3", lw=1)
-        if each.row.target:
-            axes.plot(each.row.target**power, y, "kd", markersize=5)
-        axes.text(
-            1.01, y, f"{each.ratio**power:.2f}", va="center", transform=axes.get_yaxis_transform()
-        )
-    axes.set_yticks(range(len(rows)), [f"{each.row.work} / {each.row.against}" for each in rows])
-    axes.set_ylim(len(rows), -1)
-    axes.set_xscale("log", base=2)
-    axes.xaxis.set_major_formatter("{x:g}")
-    axes.xaxis.set_minor_locator(NullLocator())
-    axes.axvline(1, color="black", lw=0.8)
-    axes.set_xlabel("Ratio; right is better (latency and costs are inverted)")
-    axes.set_title("Bar: median    Line: range of the rounds    ♦: target", fontsize=10)
-    figure.savefig(path, dpi=100)
+    for line, [row] in lines.items():
+        label = line.label.replace("`", "") + (" ↓" if row.lower_is_better else "")
+        _bar(axes, label, row.ratios, OURS)
+    axes.axvline(1, color="black", linewidth=0.8, linestyle="--")
+    _finish(axes, len(lines), "Ratio")
+    return figure
+
+
+def _bar(axes: Axes, label: str, values: list[float], color: str) -> None:
+    axes.barh(label, median(values), color=color, height=0.7)
+    axes.plot([min(values), max(values)], [label, label], color="0.15", linewidth=1)
+
+
+def _finish(axes: Axes, bars: int, label: str) -> None:
+    axes.set_ylim(bars - 0.4, -0.6)
+    axes.set_xlabel(label, fontsize=9)
+    axes.xaxis.set_major_locator(MaxNLocator(4, steps=[1, 2, 2.5, 5, 10]))
+    axes.xaxis.set_major_formatter("{x:,g}")
+    axes.tick_params(labelsize=9)
+    axes.tick_params(axis="y", length=0)
+    axes.spines[["top", "right"]].set_visible(False)

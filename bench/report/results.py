@@ -23,13 +23,31 @@ class Result(TypedDict):
 
 @dataclass(frozen=True)
 class Comparison:
-    """A row with the medians of its two contenders and the ratio in each round."""
+    """A row with the values of its two contenders in each round."""
 
     scenario: Scenario
     row: Row
-    ours: float
-    theirs: float
-    ratios: list[float]
+    rounds: list[tuple[float, float]]
+
+    @property
+    def peer(self) -> str:
+        """The other library. A contender's name can have a variant after a comma."""
+        return self.row.against.partition(",")[0]
+
+    @property
+    def ours(self) -> float:
+        """The median of our values."""
+        return median(ours for ours, _ in self.rounds)
+
+    @property
+    def theirs(self) -> float:
+        """The median of the other values."""
+        return median(theirs for _, theirs in self.rounds)
+
+    @property
+    def ratios(self) -> list[float]:
+        """The ratio in each round."""
+        return [ours / theirs for ours, theirs in self.rounds]
 
     @property
     def ratio(self) -> float:
@@ -71,6 +89,5 @@ def comparisons(results: dict[str, Result]) -> list[Comparison]:
         for row in scenario.rows:
             stored = [each for each in rounds if row.ours in each and row.against in each]
             if pairs := [(each[row.ours], each[row.against]) for each in stored]:
-                ours, theirs = map(median, zip(*pairs, strict=True))
-                found.append(Comparison(scenario, row, ours, theirs, [a / b for a, b in pairs]))
+                found.append(Comparison(scenario, row, pairs))
     return found

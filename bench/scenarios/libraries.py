@@ -7,10 +7,12 @@ from collections import defaultdict
 from contextlib import ExitStack
 from statistics import fmean, median
 
-from bench.harness.scenario import Round, shuffled
+from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server, wait_until
-from bench.harness.workers import WORKERS, Library, available_peers
+from bench.harness.workers import PEERS, WORKERS, Library, available_peers
 
+CLIENT_TARGETS = {"graphile-worker": 1.7}
+WORKER_TARGETS = {"graphile-worker": 1.0, "pgqueuer": 2.2}
 BATCH = 1000
 WARM_UP = 6
 """Calls excluded from the result while connections are opened and plans are cached."""
@@ -79,3 +81,35 @@ def pickup(server: Server, scale: float) -> Round:
                 start, _ = producer.enqueue(1)
                 seconds[worker.name].append(worker.next_time() - start)
     return {name: 1000 * median(each[WARM_UP:]) for name, each in seconds.items()}
+
+
+SCENARIOS = [
+    Scenario(
+        "client",
+        enqueue_many,
+        [
+            Row("Client.enqueue_many of 1,000", "Client", peer.name, CLIENT_TARGETS.get(peer.name))
+            for peer in PEERS
+        ],
+    ),
+    Scenario(
+        "worker",
+        drain,
+        [
+            Row(f"{ours.name}, no-op jobs", ours.name, peer.name, WORKER_TARGETS.get(peer.name))
+            for ours in WORKERS
+            for peer in PEERS
+        ],
+    ),
+    Scenario(
+        "pickup",
+        pickup,
+        [
+            Row(f"{ours.name}, pick-up latency", ours.name, peer.name)
+            for ours in WORKERS
+            for peer in PEERS
+        ],
+        unit="ms",
+        lower_is_better=True,
+    ),
+]

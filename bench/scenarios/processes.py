@@ -6,7 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from bench.harness.contenders import our_schema
-from bench.harness.scenario import Round, shuffled
+from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
 from pgq_sql import Client, RunningJob, Worker
 
@@ -38,3 +38,13 @@ def measure(server: Server, scale: float) -> Round:
             f"processes={n}": jobs_per_second(client, n, n * round(50 * scale))
             for n in shuffled([1, 2])
         }
+
+
+SCENARIOS = [
+    Scenario(
+        "processes",
+        measure,
+        [Row("CPU-bound jobs in 2 processes", "processes=2", "processes=1", 1.7)],
+        long=True,
+    )
+]

@@ -1,4 +1,8 @@
-"""The CPU time and memory of the Python workers, on Linux."""
+"""The CPU time and memory of the Python workers, on Linux.
+
+`idle` adds the CPU time of a worker and of its server processes over 10 s, after 15 s for the polls
+to back off. Package 0.1.0 runs at the same time on schema release 0001.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ from statistics import fmean
 
 from bench.harness.baseline import extract_old_package
 from bench.harness.contenders import enqueue, enqueue_many, our_schema
-from bench.harness.scenario import Round
+from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import Server, wait_until
 from bench.harness.workers import WORKERS, Library
 
@@ -76,3 +80,26 @@ def cpu_seconds(pids: list[int]) -> float:
     """Return the total CPU time of the processes."""
     # Python lacks clock_getcpuclockid(). This is its result on Linux.
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+SCENARIOS = [
+    Scenario(
+        "idle",
+        idle_cpu,
+        [Row(f"{ours.name}, idle on 500 queues", ours.name, OLD, 0.1) for ours in WORKERS],
+        unit="% of a core",
+        lower_is_better=True,
+        long=True,
+    ),
+    Scenario(
+        "memory",
+        memory,
+        [
+            Row(f"{ours.name}, memory after a million jobs", ours.name, f"{ours.name}, first tenth")
+            for ours in WORKERS
+        ],
+        unit="MiB",
+        lower_is_better=True,
+        long=True,
+    ),
+]

@@ -57,14 +57,17 @@ def _run(producer: Connection, shard: Connection, batch: int, calls: int) -> Non
             raise RuntimeError(f"expected {batch} acks, got {acked}")
 
 
-SCENARIO = Scenario(
-    "router",
-    measure,
-    [
-        Row(f"{part} CPU, batches of {batch}", f"{part}, {batch}", f"single server, {batch}")
-        for batch in CALLS
-        for part in ("router", "shard")
-    ],
-    unit="µs/job",
-    lower_is_better=True,
-)
+SCENARIOS = [
+    Scenario(
+        "router",
+        measure,
+        [
+            Row(f"{part} CPU, batches of {batch}", f"{part}, {batch}", f"single server, {batch}")
+            for batch in CALLS
+            for part in ("router", "shard")
+        ],
+        unit="µs/job",
+        lower_is_better=True,
+        long=True,
+    )
+]

@@ -56,12 +56,14 @@ def steps_per_second(server: Server, scale: float) -> Round:
     return result
 
 
-SCENARIO = Scenario(
-    "steps",
-    steps_per_second,
-    [
-        Row(f"tasks with {STEPS} {kind} steps", f"{OURS.name}, {kind}", f"{DBOS.name}, {kind}")
-        for kind in KINDS
-    ],
-    unit="steps/s",
-)
+SCENARIOS = [
+    Scenario(
+        "steps",
+        steps_per_second,
+        [
+            Row(f"tasks with {STEPS} {kind} steps", f"{OURS.name}, {kind}", f"{DBOS.name}, {kind}")
+            for kind in KINDS
+        ],
+        unit="steps/s",
+    )
+]

@@ -48,14 +48,20 @@ def _peak_mib(
     return int(done.stderr.partition("VmHWM:")[2].split()[0]) / 1024
 
 
-SCENARIO = Scenario(
-    "transfer",
-    measure,
-    [
-        Row(f"memory of pgq {name}, {LARGE:,} jobs", f"{name} of {LARGE:,}", f"{name} of {SMALL:,}")
-        for name in ("export", "import")
-    ],
-    unit="MiB",
-    lower_is_better=True,
-    long=True,
-)
+SCENARIOS = [
+    Scenario(
+        "transfer",
+        measure,
+        [
+            Row(
+                f"memory of pgq {name}, {LARGE:,} jobs",
+                f"{name} of {LARGE:,}",
+                f"{name} of {SMALL:,}",
+            )
+            for name in ("export", "import")
+        ],
+        unit="MiB",
+        lower_is_better=True,
+        long=True,
+    )
+]

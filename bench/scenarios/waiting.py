@@ -47,4 +47,4 @@ def measure(server: Server, scale: float) -> Round:
     return sql.throughput(loads, server, scale)
 
 
-SCENARIO = Scenario("waiting", measure, [ROW])
+SCENARIOS = [Scenario("waiting", measure, [ROW], long=True)]

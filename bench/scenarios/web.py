@@ -15,7 +15,7 @@ from statistics import median
 from urllib.parse import urlsplit
 
 from bench.harness.contenders import PAYLOAD, our_schema
-from bench.harness.scenario import Round, shuffled
+from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import TIMEOUT, Server
 
 PAGES = {"overview": "/", "queue list": "/queues", "job list": "/jobs", "dead jobs": "/dead"}
@@ -82,3 +82,19 @@ def _milliseconds(host: str, path: str) -> float:
     if response.status != 200:
         raise RuntimeError(f"{path} returned status {response.status}")
     return 1000 * (time.monotonic() - start)
+
+
+SCENARIOS = [
+    Scenario(
+        "web",
+        measure,
+        [
+            Row(f"dashboard: {page}, {size}", f"{page}, {size}", f"{page}, {SMALL}", target)
+            for pages, size, target in ((PAGES, LARGE, 2.0), (["overview"], WIDE, 3.0))
+            for page in pages
+        ],
+        unit="ms",
+        lower_is_better=True,
+        long=True,
+    )
+]

@@ -1,15 +1,16 @@
 """Short runs of each benchmark, and the report. No test asserts a speed."""
 
+import re
 import shutil
 from dataclasses import replace
 
 import pytest
 
-from bench.harness import contenders, node
+from bench.harness import contenders, node, task_queues
 from bench.harness.pgbench import pgbench
 from bench.harness.server import ROOT, Server
 from bench.harness.workers import Library
-from bench.report import page, results
+from bench.report import layout, page, results, tables
 from bench.run import QUICK_SCALE
 from bench.scenarios import SCENARIOS, steps
 
@@ -25,23 +26,46 @@ def test_generated_pages_are_current():
         assert path.read_text() == text
 
 
+def test_stored_results_belong_to_scenarios():
+    assert set(results.load(ROOT)) <= {scenario.name for scenario in SCENARIOS}
+
+
+def test_each_line_of_the_pages_names_a_row_and_stands_once():
+    rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
+    lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
+    assert set(lines) <= rows
+    assert len(set(lines)) == len(lines)
+
+
 def test_report_combines_runs_and_shows_losses(tmp_path):
-    rounds = [{"Worker": n, "AsyncWorker": 300, "pgqueuer": 100} for n in (50, 90, 60)]
-    results.save(tmp_path, "worker", {"environment": "Monday.", "rounds": rounds})
+    rounds = [{"pgq_sql": n, "pgmq": 100} for n in (50, 90, 60)]
+    results.save(tmp_path, "life-1", {"environment": "Monday.", "rounds": rounds})
+    rounds = [{"fifo": 3, "fifo, empty": 2}]
+    results.save(tmp_path, "held-group", {"environment": "Tuesday.", "rounds": rounds})
     rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker 0.1.0": 20}]
-    results.save(tmp_path, "idle", {"environment": "Tuesday.", "rounds": rounds})
+    results.save(tmp_path, "idle", {"environment": "Wednesday.", "rounds": rounds})
     page.write(tmp_path)
 
     text = (tmp_path / "docs/performance.md").read_text()
-    assert [line.partition("**")[2] for line in text.splitlines() if "| **" in line] == [
-        "0.60** | 0.50 to 0.90 | 2.2, missed |",
-        "3.00** | 3.00 to 3.00 | 2.2, met |",
-        "0.05** | 0.05 to 0.05 | 0.1, met |",
-        "0.20** | 0.20 to 0.20 | 0.1, missed |",
+    assert [line for line in text.splitlines() if line.startswith("|") and "**" in line] == [
+        "| Enqueue, claim and ack 1 job | jobs/s | 60.0 | 100 (**0.60**) |",
+        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | **1.50** |",
     ]
-    assert "worker: Monday.\n\nidle: Tuesday." in text
-    assert "| Worker, no-op jobs | 0.60 " in (tmp_path / "README.md").read_text()
-    assert (tmp_path / "docs/performance.png").stat().st_size > 10_000
+    assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
+    assert "| Enqueue, claim and ack 1 job | 0.60 " in (tmp_path / "README.md").read_text()
+    plots = {f"plots/{path.name}" for path in (tmp_path / "docs/plots").iterdir()}
+    assert (
+        plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
+    )
+
+
+def test_output_shows_whether_a_target_is_met():
+    rounds = [{"Worker": 1, "AsyncWorker": 4, "Worker 0.1.0": 20}]
+    rows = results.comparisons({"idle": {"environment": "", "rounds": rounds}})
+    assert [tables.output_line(row).partition("↓ | ")[2] for row in rows] == [
+        "0.05 | 0.05 to 0.05 | 0.1, met |",
+        "0.20 | 0.20 to 0.20 | 0.1, missed |",
+    ]
 
 
 def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
@@ -55,9 +79,10 @@ def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
 def test_scenario_measures_its_rows(bench_server, scenario, monkeypatch):
     monkeypatch.setattr(node, "version", lambda: None)
     expected = {name for row in scenario.rows for name in (row.ours, row.against)}
-    if not steps.dbos_version():
-        expected -= {row.against for row in steps.SCENARIO.rows}
-    assert set(scenario.measure(bench_server, QUICK_SCALE)) == expected - set(node.PACKAGES)
+    skipped = {peer.name for peer in task_queues.PEERS} - set(task_queues.peer_versions())
+    skipped |= set(node.PACKAGES) | (set() if steps.dbos_version() else {steps.DBOS.name})
+    expected = {name for name in expected if name.partition(",")[0] not in skipped}
+    assert set(scenario.measure(bench_server, QUICK_SCALE)) == expected
 
 
 @pytest.mark.slow

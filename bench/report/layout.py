@@ -1,0 +1,206 @@
+"""The rows of docs/performance.md and the README. Other rows appear only in a run's output."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from bench.report.results import Comparison
+
+
+@dataclass(frozen=True)
+class Line:
+    """A line of a table: the rows of a scenario that measure the same work."""
+
+    label: str
+    scenario: str
+    work: str
+    baseline: str = ""
+    """What the line is compared with, if that is not another library."""
+
+    def select(self, rows: list[Comparison]) -> list[Comparison]:
+        """Return the line's rows."""
+        return [r for r in rows if (r.scenario.name, r.row.work) == (self.scenario, self.work)]
+
+
+Measured = dict[Line, list[Comparison]]
+"""The lines of a table that have stored values."""
+
+NO_OP_TASKS = Line("Run no-op tasks", "task-worker", "no-op tasks")
+TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
+LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
+
+HEADLINES = {
+    NO_OP_TASKS: ["procrastinate", "Celery", "Dramatiq"],
+    TASK_ENQUEUE: ["procrastinate", "Celery", "Dramatiq"],
+    LIFE: ["pgmq"],
+}
+"""The README's lines, and the libraries that it compares with."""
+
+TABLES = {
+    "tasks": [
+        NO_OP_TASKS,
+        TASK_ENQUEUE,
+        *(
+            Line(f"Under load: {work}", "task-latency", f"1,000 tasks/s offered: {work}")
+            for work in ("achieved rate", "latency p50", "latency p99", "CPU time per job")
+        ),
+    ],
+    "pgmq": [
+        LIFE,
+        Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),
+        Line("Enqueue 1 job", "enqueue", "enqueue"),
+        Line("Enqueue 1 job with a dedup key", "enqueue", "enqueue with a dedup key"),
+        Line("Enqueue 100 jobs", "enqueue-many", "enqueue_many of 100"),
+        Line("Claim and ack 1 job", "claim-1", "claim and ack of 1"),
+        Line("Claim and ack 100 jobs", "claim-100", "claim and ack of 100"),
+        Line(
+            "Claim and ack 100 jobs, with history",
+            "history-100",
+            "claim and ack of 100 with history",
+        ),
+    ],
+    "libraries": [
+        Line("Enqueue 1,000 jobs", "client", "Client.enqueue_many of 1,000"),
+        Line(
+            "No-op batches, with history",
+            "batch",
+            "no-op batch handlers with history",
+        ),
+        Line("No-op jobs, `Worker`", "worker", "Worker, no-op jobs"),
+        Line("No-op jobs, `AsyncWorker`", "worker", "AsyncWorker, no-op jobs"),
+        Line("Pick-up latency, `Worker`", "pickup", "Worker, pick-up latency"),
+        Line("Pick-up latency, `AsyncWorker`", "pickup", "AsyncWorker, pick-up latency"),
+    ],
+    "steps": [
+        Line(f"{kind.capitalize()} steps", "steps", f"tasks with 5 {kind} steps")
+        for kind in ("no-op", "transactional")
+    ],
+    "claimers": [
+        Line(f"{n} sessions", "claimers", f"claim and ack of 10, {n} claimers")
+        for n in (8, 32, 100)
+    ],
+    "groups": [
+        Line(
+            "10,000 groups", "groups", "claim and ack of 10 in 10,000 groups, 1 client", "no groups"
+        ),
+        Line(
+            "10,000 groups, round robin",
+            "round-robin",
+            "round robin: claim and ack of 10 in 10,000 groups",
+            "the default order",
+        ),
+        Line(
+            "10,000 groups, each with a rate",
+            "group-rate",
+            "claim and ack of 10 in 10,000 groups with a rate",
+            "no rate",
+        ),
+        Line(
+            "New group behind 100,000 throttled jobs",
+            "held-group",
+            "fifo: start behind 100,000 throttled jobs",
+            "an empty queue",
+        ),
+        Line(
+            "New group behind 100,000 ready jobs, round robin",
+            "fairness",
+            "round robin: start of a new group",
+            "1,000 ready jobs",
+        ),
+    ],
+    "processes": [
+        Line(
+            "CPU-bound jobs in 2 processes",
+            "processes",
+            "CPU-bound jobs in 2 processes",
+            "1 process",
+        ),
+        Line(
+            "No-op tasks in 2 processes", "task-processes", "no-op tasks in 2 processes", "threads"
+        ),
+    ],
+    "snapshot": [
+        Line(
+            label,
+            "snapshot",
+            f"rate kept under a held snapshot, {name}",
+            "no snapshot",
+        )
+        for name, label in {
+            "plain": "Plain queue",
+            "rate_limit": "With `rate_limit`",
+            "max_running": "With `max_running`",
+            "rates of ten groups": "Ten groups, each with a rate",
+            "ten reused dedup keys": "Ten reused dedup keys",
+        }.items()
+    ],
+    "backlog": [
+        Line(
+            "Claims beside 100,000 waiting jobs",
+            "waiting",
+            "claim and ack of 10 beside 100,000 waiting jobs",
+            "no waiting jobs",
+        ),
+        Line(
+            "Dashboard overview, 1,000,000 jobs",
+            "web",
+            "dashboard: overview, 1,000,000 jobs",
+            "1,000 jobs",
+        ),
+        Line(
+            "Dashboard's dead jobs, 1,000,000 jobs",
+            "web",
+            "dashboard: dead jobs, 1,000,000 jobs",
+            "1,000 jobs",
+        ),
+        Line(
+            "Dashboard overview, 1,000 queues",
+            "web",
+            "dashboard: overview, 1,000 queues",
+            "5 queues",
+        ),
+    ],
+    "router": [
+        Line(
+            f"{part.capitalize()} CPU, batches of {n}",
+            "router",
+            f"{part} CPU, batches of {n}",
+            "a single server",
+        )
+        for n in (1, 100)
+        for part in ("router", "shard")
+    ],
+    "disk": [
+        Line("Queued job", "disk", "disk per queued job"),
+        Line(
+            "Finished job, held snapshot",
+            "disk",
+            "disk per finished job under a held snapshot",
+        ),
+        Line("WAL of a job's life", "wal", "WAL of enqueue, claim and ack of 100"),
+    ],
+    "unlogged": [
+        Line(
+            "Enqueue, claim and ack 1 job",
+            "unlogged-1",
+            "unlogged: enqueue, claim and ack of 1",
+            "logged",
+        ),
+        Line(
+            "Enqueue, claim and ack 100 jobs",
+            "unlogged-100",
+            "unlogged: enqueue, claim and ack of 100",
+            "logged",
+        ),
+        Line(
+            "WAL, in batches of 100",
+            "unlogged-wal",
+            "unlogged: WAL of enqueue, claim and ack of 100",
+            "logged",
+        ),
+    ],
+}
+"""The tables by their placeholder in page.txt. In each, all lines have a baseline or none has."""
+
+PLOTS = ("tasks", "pgmq", "libraries", "steps", "claimers", "groups", "snapshot", "disk")
+"""The tables that are also plotted."""
