@@ -1,9 +1,12 @@
 """The program of a child process.
 
-The child loads the application and sends `ready` or `failed`. For each `call` it sends `started`,
-`returned` and `finished`. During a call it may receive `lost`, and may send `transaction` and
-`progress`, which the parent confirms with `recorded`. It sends `waiting` while the handler waits
-for a result. It sends `log` at any time, and ends on `exit`.
+The child loads the application and sends `ready` or `failed`. For each `call` it sets the flag
+`started`, sends `returned` if the call has a timeout, and sends `finished`. During a call it may
+send `transaction` and `progress`, and it sends `waiting` while the handler waits for a result. It
+sends `log` at any time, and ends on `exit`.
+
+The main thread reads the calls itself. Another thread reads a second channel, on which the parent
+sends `lost`, and confirms `transaction` and `progress` with `recorded`.
 """
 
 from __future__ import annotations
@@ -14,16 +17,15 @@ import json
 import logging
 import operator
 import os
-import queue
 import signal
+import socket
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from contextvars import copy_context
 from functools import partial
 from multiprocessing import current_process, spawn
-from multiprocessing.connection import Connection
 from typing import Any
 
 from ...client import AsyncClient, Client
@@ -49,7 +51,9 @@ from .._runtime._signals import STOP_SIGNALS, handle_signals
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
 from ._application import Application
+from ._channel import Channel, SharedFlag
 from ._logs import forward_logs
+from ._rows import Row, from_row, key_of
 
 CONNECTIONS = 8
 """The connection limit for one call, which may use several jobs of a batch at once."""
@@ -57,23 +61,22 @@ THREAD_TIMEOUT = 3.0
 """Seconds that an exiting child waits for threads before it runs its exit handlers."""
 
 
-def main(descriptor: int) -> None:
-    """Run handlers for the parent at the other end of `descriptor`."""
-    os.set_inheritable(descriptor, False)
-    pipe = Connection(descriptor)
-    os.register_at_fork(after_in_child=pipe.close)
-    parent = Parent(pipe)
+def main(calls: int, notices: int, started: int) -> None:
+    """Run handlers for the parent that has passed these file descriptors."""
+    channel = _open_channel(calls)
+    parent = Parent(channel, _open_channel(notices), SharedFlag(started))
+    os.close(started)
     with ExitStack() as stack:
         stack.callback(lambda: limit_exit(time.monotonic() + THREAD_TIMEOUT))
         # A service manager may signal every process, but only the parent decides when to stop.
         stack.enter_context(handle_signals(lambda: None))
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
         try:
-            preparation, log_settings, label = pipe.recv()
+            preparation, log_settings, label = channel.receive()
             # With this flag, multiprocessing rejects a module that runs the worker on import.
             vars(current_process())["_inheriting"] = True
             spawn.prepare(preparation)
-            (load,) = pipe.recv()
+            (load,) = channel.receive()
             application = load()
             del vars(current_process())["_inheriting"]
             forward_logs(log_settings, partial(parent.send, "log"))
@@ -83,27 +86,31 @@ def main(descriptor: int) -> None:
             return
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
-        while rows := parent.calls.get():
-            handlers.call(rows)
+        for rows, has_timeout in parent.calls():
+            handlers.call(rows, has_timeout)
+
+
+def _open_channel(descriptor: int) -> Channel:
+    channel = Channel(socket.socket(fileno=descriptor))
+    os.register_at_fork(after_in_child=channel.close)
+    return channel
 
 
 class Parent:
     """The child's connection to the worker."""
 
-    def __init__(self, pipe: Connection) -> None:
-        self._pipe = pipe
+    def __init__(self, channel: Channel, notices: Channel, started: SharedFlag) -> None:
+        self._channel, self._notices, self._started = channel, notices, started
         self._sending = threading.RLock()
         self._recording = threading.Lock()
         self._recorded = threading.Semaphore(0)
-        self.calls: queue.SimpleQueue[Sequence[Any]] = queue.SimpleQueue()
-        """The job rows of each call. An empty one ends the child."""
         self.lost: dict[tuple[int, int], Lost] = {}
         """The flags of the current call's jobs."""
 
     def send(self, *message: object) -> None:
         """Send a message from any thread."""
         with self._sending:
-            self._pipe.send(message)
+            self._channel.send(*message)
 
     def record(self, key: tuple[int, int], name: str, value: object) -> None:
         """Set a field of the parent's `TransactionState`. Return only when the parent has it."""
@@ -134,22 +141,37 @@ class Parent:
             self.lost = {}
             self.send("finished", settlements)
 
+    def calls(self) -> Iterator[tuple[Sequence[Row], bool]]:
+        """Start each call, and yield its job rows and whether it has a timeout."""
+        with suppress(EOFError, OSError):
+            while (message := self._channel.receive()) != ("exit",):
+                _, rows, has_timeout = message
+                self.lost = {key_of(row): Lost() for row in rows}
+                self._started.set(True)
+                yield rows, has_timeout
+
     def listen(self) -> None:
-        """Receive messages until the child must end."""
-        try:
-            with suppress(EOFError, OSError):
-                while (message := self._pipe.recv()) != ("exit",):
-                    match message:
-                        case "call", rows:
-                            self.lost = {row[:2]: Lost() for row in rows}
-                            self.calls.put(rows)
-                        case "lost", keys:
-                            for key in keys:
-                                self.lost.get(key, Lost()).set()
-                        case ("recorded",):
-                            self._recorded.release()
-        finally:
-            self.calls.put(())
+        """Receive the messages that arrive during calls."""
+        with suppress(EOFError, OSError):
+            while True:
+                match self._notices.receive():
+                    case "lost", keys:
+                        for key in keys:
+                            self.lost.get(key, Lost()).set()
+                    case ("recorded",):
+                        self._recorded.release()
+
+
+def _shared(name: str) -> Any:
+    """Return a property that reports each change of a field of `TransactionState`."""
+    slot = getattr(TransactionState, name)
+
+    def set_value(state: SharedTransactionState, value: object) -> None:
+        if value != getattr(state, name, value):
+            state._record(name, value)
+        slot.__set__(state, value)
+
+    return property(slot.__get__, set_value)
 
 
 class SharedTransactionState(TransactionState):
@@ -161,14 +183,12 @@ class SharedTransactionState(TransactionState):
         exception when invalid_parameter_value then null; end $$"""
 
     def __init__(self, record: Callable[[str, object], None]) -> None:
-        super().__init__()
         self._record = record
+        super().__init__()
 
-    def __setattr__(self, name: str, value: object) -> None:
-        shared = name in ("ack", "keep_done", "release")
-        if shared and value != getattr(self, name, value):
-            self._record(name, value)
-        super().__setattr__(name, value)
+    ack = _shared("ack")
+    keep_done = _shared("keep_done")
+    release = _shared("release")
 
 
 class Handlers:
@@ -181,6 +201,7 @@ class Handlers:
         self._context = reporting_waits(parent.report_wait)
         self._consumers = Consumers(application.consumers)
         self._client = client = for_handlers(application.client, CONNECTIONS, label)
+        self._decode = partial(_decode, database_of(client).loads or json.loads)
         self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
         run: Callable[..., object] = operator.call
         self._call: Callable[..., object] = _django.call
@@ -195,16 +216,16 @@ class Handlers:
             run(pool.open)
             stack.callback(run, pool.close)
 
-    def call(self, rows: Sequence[Any]) -> None:
+    def call(self, rows: Sequence[Row], has_timeout: bool) -> None:
         """Call the handler for these jobs and send their settlements."""
         parent, jobs, settlements = self._parent, [], []
-        parent.send("started")
         for row in rows:
+            key = key_of(row)
             job = self._make_job(
-                *(_decode(self._client, column) for column in row),
-                lost=parent.lost[row[:2]],
+                *from_row(row, self._decode),
+                lost=parent.lost[key],
                 _progress=parent,
-                _transaction=SharedTransactionState(partial(parent.record, row[:2])),
+                _transaction=SharedTransactionState(partial(parent.record, key)),
             )
             if failure := from_unreadable(job):
                 settlements.append(failure)
@@ -218,7 +239,7 @@ class Handlers:
                 call_handler,
                 self._consumers[jobs[0].queue],
                 batch_of(jobs),
-                partial(parent.send, "returned"),
+                partial(parent.send, "returned") if has_timeout else lambda: None,
                 self._call,
             )
         parent.finish([self._as_row(one) for one in settlements])
@@ -242,16 +263,14 @@ def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments:
         adopt(context)
 
 
-def _decode(client: Client | AsyncClient, value: object) -> object:
-    """Decode a column of a claimed job if it is JSON."""
-    if not isinstance(value, Encoded):
-        return value
+def _decode(loads: Callable[[str], object], text: str) -> object:
+    """Decode a JSON column of a claimed job."""
     try:
-        return (database_of(client).loads or json.loads)(value.text)
+        return loads(text)
     except Exception as error:
-        return Unreadable(value.text, error)
+        return Unreadable(text, error)
     except BaseException as error:
-        return Unreadable(value.text, ended_by("the client's loads", error))
+        return Unreadable(text, ended_by("the client's loads", error))
 
 
 def _encode_result(client: Client | AsyncClient, settlement: Settlement) -> Encoded | None:

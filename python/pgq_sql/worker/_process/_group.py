@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 import sys
 import threading
 import time
 from contextlib import ExitStack, suppress
-from multiprocessing import Pipe, spawn
+from multiprocessing import spawn
 from subprocess import DEVNULL, Popen, TimeoutExpired
 from typing import Any
+
+from ._channel import Channel, SharedFlag
 
 # The monitor is a process, because a thread of the child cannot run while a handler holds the GIL.
 MONITOR = """\
@@ -19,7 +22,7 @@ while os.getppid() == {parent}: time.sleep(0.2)
 os.killpg(0, 9)"""
 CHILD = """\
 import sys; sys.path[:] = sys.argv[1:]
-from {package}._child import main; main({descriptor})"""
+from {package}._child import main; main(*{descriptors})"""
 ORPHAN_TIMEOUT = 1.0
 """Seconds to wait for the other processes of a killed group."""
 
@@ -35,21 +38,29 @@ class ProcessGroup:
         self.killed = self._collected = False
         self._lock = threading.Lock()
         with ExitStack() as stack:
-            self._pipe, theirs = map(stack.enter_context, Pipe())
+            calls, their_calls = map(stack.enter_context, socket.socketpair())
+            notices, their_notices = map(stack.enter_context, socket.socketpair())
+            flag_file = stack.enter_context(SharedFlag.new_file())
+            self._calls, self._notices = Channel(calls), Channel(notices)
+            self.started = SharedFlag(flag_file.fileno())
+            """Set by the child when it starts a call."""
+            theirs = their_calls, their_notices, flag_file
+            descriptors = [one.fileno() for one in theirs]
             code = MONITOR.format(parent=os.getpid())
             self._monitor = stack.enter_context(
                 Popen([sys.executable, "-I", "-S", "-c", code], process_group=0)  # noqa: S603
             )
             stack.callback(self.kill)
             command = spawn.get_command_line()  # includes the interpreter's options
-            code = CHILD.format(package=__package__, descriptor=theirs.fileno())
+            code = CHILD.format(package=__package__, descriptors=descriptors)
             self._child = Popen(  # noqa: S603
                 [*command[: command.index("-c")], "-u", "-c", code, *sys.path],
                 stdin=DEVNULL,
-                pass_fds=[theirs.fileno()],
+                pass_fds=descriptors,
                 process_group=self._monitor.pid,
             )
-            theirs.close()
+            for one in theirs:
+                one.close()
             self._resources = stack.pop_all()
 
     @property
@@ -58,19 +69,26 @@ class ProcessGroup:
         return self._child.pid
 
     def send(self, *message: object) -> None:
-        """Send a message. If the child has ended, `receive` reports that."""
+        """Send a message that the child reads between calls. `receive` reports an ended child."""
         with suppress(OSError):
-            self._pipe.send(message)
+            self._calls.send(*message)
+
+    def notify(self, *message: object) -> None:
+        """Like `send`, but the child reads the message at once."""
+        with suppress(OSError):
+            self._notices.send(*message)
 
     def receive(self, timeout: float) -> Any:
         """Return the next message, or None after `timeout`. Raise EOFError if the child ended."""
-        # Another process may have inherited the child's end of the pipe.
-        ended = self._child.poll() is not None
-        with suppress(OSError):
-            if self._pipe.poll(timeout):
-                return self._pipe.recv()
-            if not ended:
-                return None
+        try:
+            message = self._calls.receive(timeout)
+            # Another process may have inherited the child's end of the socket.
+            if message or self._child.poll() is None:
+                return message
+            if message := self._calls.receive(0):
+                return message
+        except OSError:
+            pass
         raise EOFError
 
     def kill(self) -> None:

@@ -10,13 +10,10 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import fields
 from multiprocessing import spawn
-from operator import attrgetter
 from typing import Any, Self
 
 from ...errors import InvalidArgument, InvalidState
-from ...models import Job
 from .._handlers._held_job import NO_ACK
 from .._handlers._settlements import Settlement, from_exception, released
 from .._options import Options
@@ -32,6 +29,7 @@ from ._application import HINT, Application
 from ._group import ProcessGroup
 from ._logs import handle_forwarded, log_settings
 from ._memory import MemoryLimit
+from ._rows import to_row
 
 CHECK_INTERVAL = 0.1
 """Seconds between checks of a child and of `job.lost`."""
@@ -39,8 +37,6 @@ EXIT_TIMEOUT = 8.0
 """Seconds that a child gets for its threads and exit handlers."""
 MAX_FAILED_STARTS = 3
 """The number of consecutive children that may die during start-up before the worker stops."""
-
-_columns = attrgetter(*(field.name for field in fields(Job)))
 
 
 class ProcessRunner:
@@ -180,21 +176,20 @@ class ProcessRunner:
 
     def _call(self, child: ProcessGroup, call: HandlerCall) -> list[Settlement]:
         jobs = {job.key: job for job in call.jobs}
-        held, started = set(jobs), False
+        held = set(jobs)
+        child.started.set(False)
         call.executor = child
         self._busy.add(child)
         try:
-            child.send("call", [_columns(job) for job in call.jobs])
+            child.send("call", [to_row(job) for job in call.jobs], call.deadline != math.inf)
             while True:
                 match _receive(child):
-                    case ("started",):
-                        started = True
                     case "transaction", key, name, value if key in jobs:
                         setattr(jobs[key]._transaction, name, value)
-                        child.send("recorded")
+                        child.notify("recorded")
                     case "progress", key, method, value if key in jobs:
                         getattr(jobs[key]._progress, method)(jobs[key], value)
-                        child.send("recorded")
+                        child.notify("recorded")
                     case "waiting", blocks_loop:
                         self._events.waiting(call, blocks_loop)
                     case ("returned",):
@@ -202,17 +197,19 @@ class ProcessRunner:
                     case "finished", rows:
                         return [Settlement(jobs[key], *rest) for key, *rest in rows]
                 if lost := {key for key in held if jobs[key].lost}:
-                    held -= lost
-                    child.send("lost", lost)
-                    if not held:
+                    if lost == held:
                         # The worker may have called `cancel` before `executor` was set.
                         self.cancel(call)
+                    # The child would ignore the keys of a call that it has not read yet.
+                    if child.started:
+                        held -= lost
+                        child.notify("lost", lost)
                 if child.killed:
                     return released(call.jobs)
         except EOFError:
             cancelled = child.killed
             error = ChildProcessError(f"the handler's process {child.close(EXIT_TIMEOUT)}")
-            if cancelled or not started:
+            if cancelled or not child.started:
                 return released(call.jobs)
             return from_exception(call.consumer, call.jobs, error)
         finally:

@@ -1,0 +1,81 @@
+"""Passes messages and a flag between the worker and a child, with few system calls."""
+
+from __future__ import annotations
+
+import mmap
+import os
+import pickle
+import select
+import socket
+import struct
+import tempfile
+from typing import IO, Any
+
+_LENGTH = struct.Struct("Q")
+_READ_SIZE = 65536
+
+
+class Channel:
+    """One end of a socket pair that carries pickled tuples.
+
+    `multiprocessing.Connection` creates a pickler or a selector in each call, and reads twice for
+    each message. That costs more than a short job.
+    """
+
+    def __init__(self, end: socket.socket) -> None:
+        end.setblocking(True)
+        end.set_inheritable(False)
+        self._socket = end
+        self._unread = bytearray()
+        self._poll = select.poll()
+        self._poll.register(end, select.POLLIN)
+
+    def send(self, *message: object) -> None:
+        """Send a message. Only one thread at a time may call this."""
+        data = pickle.dumps(message)
+        self._socket.sendall(_LENGTH.pack(len(data)) + data)
+
+    def receive(self, timeout: float | None = None) -> Any:
+        """Return the next message, or None after `timeout` seconds without data.
+
+        Raise EOFError if the other end is closed.
+        """
+        unread, start = self._unread, _LENGTH.size
+        while len(unread) < start or len(unread) < (end := start + _LENGTH.unpack_from(unread)[0]):
+            if timeout is not None and not self._poll.poll(timeout * 1000):
+                return None
+            if not (data := self._socket.recv(_READ_SIZE)):
+                raise EOFError
+            unread += data
+        message = unread[start:end]
+        del unread[:end]
+        return pickle.loads(message)  # noqa: S301
+
+    def close(self) -> None:
+        """Close this end."""
+        self._socket.close()
+
+
+class SharedFlag:
+    """A boolean in shared memory. Setting it wakes no process, and it outlasts a crash."""
+
+    def __init__(self, descriptor: int) -> None:
+        self._memory = mmap.mmap(descriptor, 1)
+
+    @staticmethod
+    def new_file() -> IO[bytes]:
+        """Return a file from whose descriptor each process can create the same flag."""
+        try:
+            # This needs no writable directory, which a container may lack.
+            file: IO[bytes] = os.fdopen(os.memfd_create("pgq-flag"), "r+b")
+        except (AttributeError, OSError):
+            file = tempfile.TemporaryFile()  # noqa: SIM115
+        file.truncate(1)
+        return file
+
+    def __bool__(self) -> bool:
+        return bool(self._memory[0])
+
+    def set(self, value: bool) -> None:
+        """Change the flag in both processes."""
+        self._memory[0] = value
