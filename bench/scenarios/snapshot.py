@@ -45,7 +45,7 @@ def held_snapshot(server: Server, scale: float) -> Round:
                 # Without a transaction id, a snapshot retains rows only in its own database.
                 holder = stack.enter_context(database.connect())
                 holder.execute("begin isolation level repeatable read; select 1")
-        fifth = max(1, round(12 * scale / SLICE / len(running)))
+        fifth = max(3, round(12 * scale / SLICE / len(running)))
         for _ in range(5 * fifth):
             for each in shuffled(running.values()):
                 each.run(SLICE)
