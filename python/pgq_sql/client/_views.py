@@ -1,10 +1,16 @@
-"""Queries on the schema's views, for the CLI and the metrics collector."""
+"""Queries on the schema's views, for the CLI, the dashboard and the metrics collector."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
 
 from .._sql_interface import FUNCTIONS
 from ..models import QueueState, RetryWindow
 from . import Client
+
+_DISTANT = timedelta(days=50 * 365)
+"""A job that waits without a deadline is due in 100 years, so nearer jobs need no check."""
 
 
 def all_stats(client: Client) -> list[QueueState]:
@@ -19,6 +25,18 @@ def all_retry_windows(client: Client) -> dict[str, RetryWindow]:
     """Return the retry windows of all queues from a single statement."""
     query = "select q.queue, w.* from {schema}.queues q, {schema}.retry_window(q.queue) w"
     return {queue: RetryWindow(*times) for queue, *times in client._database.query(query)}
+
+
+def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | None]) -> set[int]:
+    """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
+    horizon = datetime.now(UTC) + _DISTANT
+    ids = [job_id for job_id, run_at in run_times.items() if run_at and run_at > horizon]
+    if not ids:
+        return set()
+    query = """select id from unnest(%(ids)s::bigint[]) id, {schema}.explain_job(id) e
+      where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')
+      group by id having count(e.until) = 0"""
+    return {job_id for (job_id,) in client._database.query(query, ids=ids)}
 
 
 def missing_shards(client: Client) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import get_args
 
@@ -14,6 +13,7 @@ from starlette.responses import Response
 
 from .._sql_interface import FUNCTIONS
 from .._task_names import MAX_SHOWN
+from ..client._views import waits_without_deadline
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
 from . import _counts, _filter, _format, _groups, _steps
@@ -43,7 +43,6 @@ _TASK = f"""left(case
   end, {MAX_SHOWN + 1})"""
 _DEAD_PER_QUEUE = 100
 _JOBS_FOR_TASK_NAMES = 200
-_DISTANT = timedelta(days=50 * 365)
 _TIMES = {
     "ready": ("due", "run_at"),
     "scheduled": ("due", "run_at"),
@@ -126,10 +125,12 @@ def _add_times(request: Request, jobs: list[Row]) -> None:
 
 def _hide_distant_run_times(request: Request, jobs: list[Row]) -> None:
     """Remove the run time, 100 years ahead, of each job that waits without a deadline."""
-    horizon = datetime.now(UTC) + _DISTANT
-    distant = {job["job_id"]: job for job in jobs if job["run_at"] and job["run_at"] > horizon}
-    for job_id in _steps.waits_without_deadline(request, list(distant)):
-        distant[job_id]["run_at"] = None
+    if not has_release(request, "0003"):
+        return
+    by_id = {job["job_id"]: job for job in jobs}
+    run_times = {job_id: job["run_at"] for job_id, job in by_id.items()}
+    for job_id in waits_without_deadline(client_of(request), run_times):
+        by_id[job_id]["run_at"] = None
 
 
 def _task_names(request: Request, queue: str | None, listed: list[Row]) -> list[str]:

@@ -26,13 +26,3 @@ def latest_steps(request: Request, job_id: int) -> list[Row]:
     hidden = request.state.hide_payloads
     value = "null::text" if hidden else f"left(value::text, {VALUE_LENGTH + 1})"
     return select(request, [*_COLUMNS, f"{value} as value"], _STEPS, id=job_id, n=LISTED)
-
-
-def waits_without_deadline(request: Request, job_ids: list[int]) -> set[int]:
-    """Return the jobs whose run time only stands for a wait without a deadline."""
-    if not job_ids or not has_release(request, "0003"):
-        return set()
-    source = """unnest(%(ids)s::bigint[]) id, {schema}.explain_job(id) e
-      where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')
-      group by id having count(e.until) = 0"""
-    return {row["id"] for row in select(request, ["id"], source, ids=job_ids)}

@@ -5,15 +5,14 @@ privileges of release 0001.
 """
 
 from collections.abc import Callable, Collection, Iterable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from itertools import groupby
 from typing import Any, TypeVar
 
 from psycopg.errors import UndefinedFunction, UndefinedTable
 
-from ...client import Client
+from ...client import Client, _views
 from ...client._internal import database_of
-from ...client._views import all_retry_windows
 from ...errors import NotAllowed, VersionMismatch
 from ...models import FailedAttempt, JobState, LetterCount, RetryWindow, Step, WaitReason
 
@@ -24,9 +23,6 @@ UNFINISHED = "unfinished"
 
 _CURSOR_LIMIT = 10**18
 """The ids in a cursor of `change_jobs` have at most 18 digits."""
-
-_DISTANT = timedelta(days=50 * 365)
-"""A job that waits without a deadline is due in 100 years, so nearer jobs need no check."""
 
 
 def _if_available(read: Callable[[], T], otherwise: T) -> T:
@@ -48,7 +44,7 @@ def retry_window(client: Client, queue: str) -> RetryWindow | None:
 
 def retry_windows(client: Client) -> dict[str, RetryWindow]:
     """Return how long each queue keeps retrying."""
-    return _if_available(lambda: all_retry_windows(client), {})
+    return _if_available(lambda: _views.all_retry_windows(client), {})
 
 
 def job_details(
@@ -69,17 +65,8 @@ def steps(client: Client, job_id: int) -> list[Step]:
 
 def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]:
     """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
-    horizon = datetime.now(UTC) + _DISTANT
-    ids = [job.job_id for job in jobs if job.run_at and job.run_at > horizon]
-    if not ids:
-        return set()
-    query = (
-        "select id from unnest(%(ids)s::bigint[]) id, {schema}.explain_job(id) e"
-        " where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')"
-        " group by id having count(e.until) = 0"
-    )
-    rows: list[Any] = _if_available(lambda: database_of(client).query(query, ids=ids), [])
-    return {job_id for (job_id,) in rows}
+    run_times = {job.job_id: job.run_at for job in jobs}
+    return _if_available(lambda: _views.waits_without_deadline(client, run_times), set[int]())
 
 
 def started_at(client: Client, job_id: int) -> datetime | None:
