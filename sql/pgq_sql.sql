@@ -9851,7 +9851,8 @@ comment on function _apply_group_limits is 'Private: updates the locked groups a
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner inlines this function, so the caller's settings apply.
+-- Notes:  The planner inlines this function, so the caller's settings apply. `offset 0` keeps it
+--         from hashing a whole table when the caller examines many queues.
 create or replace function _has_group_limits(queue_id bigint)
 returns setof boolean
 language sql
@@ -9859,8 +9860,9 @@ stable
 as $$
   select exists (
       select from queue_option o
-      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit')
-    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id)
+      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit'
+      offset 0)
+    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id offset 0)
 $$;
 
 comment on function _has_group_limits is 'Private: returns one row, which is true if a group of the queue may be paused, or have a rate or a group_limit of its own.';
@@ -19591,23 +19593,8 @@ begin
     where q.id = queue_id and q.current;
     return;
   end if;
-  select count(*), clock - min(ready.since) into backlog, oldest_ready
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select coalesce(j.lease_until, j.run_at) as since
-    from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-      and j.run_at <= clock
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
-    limit bound
-  ) ready;
+  select count(*), clock - min(r.since) into backlog, oldest_ready
+  from _ready_jobs(queue_id, bound, clock) r;
 end
 $$;
 
@@ -19648,6 +19635,38 @@ end
 $$;
 
 comment on function _check_counts is 'Private: validates `counts` of report_worker.';
+
+-- _ready_jobs: returns when the first n ready jobs of each lane of a queue became ready.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It ignores the pauses and rates of groups; see _backlog.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _ready_jobs(queue_id bigint, n integer, clock timestamptz)
+returns table (since timestamptz)
+language sql
+stable
+as $$
+  select ready.since
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select coalesce(j.lease_until, j.run_at) as since
+    from job j
+    where j.lane_id = l.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      and j.run_at <= clock
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    limit n
+  ) ready
+$$;
+
+comment on function _ready_jobs is 'Private: returns when the first n ready jobs of each lane of a queue became ready.';
 
 -- _sample_queues: records the backlog of every queue and deletes old workers, once per minute.
 --
@@ -25168,59 +25187,6 @@ $$;
 
 comment on function _try_sweep_lock is 'Private: returns whether a claim may sweep a queue in the given second of Unix time.';
 
--- _was_claimed_since: returns whether a queue has had a consumer since the given time, even one
--- that does not call report_worker.
---
--- Locks:  as _no_idle_consumer.
--- Raises: nothing.
--- Notes:  The evidence of a consumer is an idle lock, a watermark that claims have advanced, a
---         recent watermark whose job has ended since, or a valid lease.
---         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         any recent watermark therefore counts as evidence.
-create or replace function _was_claimed_since(target queue, since timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return not _no_idle_consumer(target.id) or exists (
-    select from mark m
-    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since
-      and (m.busy or target.rate_limit is not null)
-  ) or exists (
-    select
-    from lane l
-    cross join _watermark(l.id) m
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and m.made_at > since - interval '5 minutes'
-      and m.head_id <> 0
-      and not exists (select from job j where j.id = m.head_id offset 0)
-  ) or exists (
-    select
-    from lane l
-    left join _watermark(l.id) m on m.tail <= clock
-    cross join lateral (
-      select r.lease_until from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 1000
-    ) j
-    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock);
-end
-$$;
-
-comment on function _was_claimed_since is 'Private: returns whether a queue has had a consumer since the given time, even one that does not call report_worker.';
-
 -- raise_epoch: makes all later tokens differ from those issued before a restore.
 --
 -- Locks:  _epoch_lock_key until the transaction ends.
@@ -25456,23 +25422,17 @@ comment on function sweep_queue is
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _backlog_hint(queue_id bigint, usual text)
-returns text
-language plpgsql
+returns setof text
+language sql
 stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-begin
-  if exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current) then
-    return 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
-      'purge_queue.';
-  end if;
-  return usual;
-end
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    else usual end
 $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
@@ -25559,8 +25519,11 @@ declare
   target queue;
   tail timestamptz;
 begin
-  for target in select * from queue q where q.current order by q.name loop
-    continue when not (select * from _has_group_limits(target.id));
+  for target in
+    select q.* from queue q, _has_group_limits(q.id) g (limited)
+    where q.current and g.limited
+    order by q.name
+  loop
     tail := _queue_tail(target.id, clock);
     return query
     with waiting as materialized (
@@ -25609,6 +25572,51 @@ end
 $$;
 
 comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
+
+-- _has_recent_claims: returns one row, which is true if a consumer has claimed from the queue since
+-- the given time, even one that does not call report_worker.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
+--         whose job has ended since, or a valid lease.
+--         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
+--         any recent watermark therefore counts as evidence.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and (m.busy or target.rate_limit is not null)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since - interval '5 minutes'
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from lane l
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      select r.lease_until from job r
+      where r.lane_id = l.id
+        and r.lane_id > 0
+        and r.run_at between coalesce(m.tail, '-infinity') and clock
+      order by r.run_at, r.id
+      limit 1000
+    ) j
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock)
+$$;
+
+comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
 
 -- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
 --
@@ -25820,6 +25828,8 @@ comment on function _old_xid_age is 'Private: returns the age from which a trans
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  One scan of the first 1,000 due jobs of each lane finds both the expired leases and the
+--         backlog. Only a queue with group limits needs queue_stats, which omits the held jobs.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -25833,6 +25843,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  most constant integer := 1000;
 begin
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
@@ -25860,43 +25871,58 @@ begin
     and p.pids is not null;
 
   return query
-  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
-    format('a lease expired at %s', x.lease_until),
+  with late as materialized (
+    select q.id, q.name, q.paused, due.*
+    from queue q
+    cross join lateral (
+      select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
+        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+      from (
+        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+      ) l
+      left join _watermark(l.id) m on m.tail <= clock
+      cross join lateral (
+        select count(*) as total, min(j.lease_until) as lease_until,
+          count(*) filter (where j.since <= clock) as ready, min(j.since) as since
+        from (
+          select r.lease_until, coalesce(r.lease_until, r.run_at) as since
+          from job r
+          where r.lane_id = l.id
+            and r.lane_id > 0
+            and r.run_at between coalesce(m.tail, '-infinity') and clock
+          order by r.run_at, r.id
+          limit most
+        ) j
+      ) x
+    ) due
+    where q.current and due.oldest_ready > interval '1 minute'
+  )
+  (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', q.lease_until),
     'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
     'sweep() every minute.'
-  from queue q
-  cross join lateral (
-    select min(y.lease_until) as lease_until
-    from (
-      select j.lease_until
-      from lane l
-      left join _watermark(l.id) m on true
-      cross join lateral (
-        select r.lease_until from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 1000
-      ) j
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-    ) y
-    where y.lease_until < clock - interval '1 minute'
-  ) x
-  where q.current and x.lease_until is not null;
-
-  return query
-  select case when s.paused then 'info' else 'warning' end,
-    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
+  from late q
+  where q.lease_until < clock - interval '1 minute'
+  order by q.name)
+  union all
+  (select case when q.paused then 'info' else 'warning' end,
+    case when q.paused then 'paused with jobs waiting' else 'backlog' end,
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when s.paused then 'Call resume_queue to continue processing.'
-      else _backlog_hint(q.id,
-        'Check that workers are running, add workers, or claim larger batches.') end
-  from queue q
-  cross join lateral queue_stats(q.name, 1000) s
-  where q.current and s.oldest_ready > interval '5 minutes';
+    case when q.paused then 'Call resume_queue to continue processing.'
+      else (select * from _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.')) end
+  from late q
+  cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  cross join lateral (
+    select q.ready, q.exact, q.oldest_ready where not g.limited
+    union all
+    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    offset 0
+  ) s
+  where s.oldest_ready > interval '5 minutes'
+  order by q.name);
 end
 $$;
 
@@ -26039,7 +26065,7 @@ comment on function _waiting_groups is 'Private: returns the keys of the groups 
 
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
--- Locks:  as _was_claimed_since.
+-- Locks:  as _no_idle_consumer.
 -- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
 --         jobs must be waiting for the worker. Only the time up to its last report counts, because
@@ -26059,28 +26085,38 @@ declare
   clock constant timestamptz := _now();
   served constant text[] := array(
     select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
-  delayed text[] := '{}'::text[];
-  target queue;
-  waited interval;
-  grace interval;
 begin
-  for target in select * from queue q where q.current and not q.paused order by q.name loop
-    waited := (_backlog(target.id, 1, clock)).oldest_ready;
-    grace := interval '1 minute'
-      + case when target.rate_limit is null then '0' else target.rate_interval end;
-    continue when (waited > grace) is not true;
-    delayed := delayed || target.name;
-    continue when _serves_queue(served, target.name)
-      or exists (select from queue q where q.dead_letter_queue_id = target.id and q.current)
-      or _was_claimed_since(target, clock - grace);
-    return query
-    select 'warning', 'no live worker', format('queue "%s"', target.name),
-      format('a job has been ready for %s', date_trunc('second', waited)),
-      'Start a worker for the queue, or check the queue names of the running workers.';
-  end loop;
-
   return query
-  select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+  with delayed as materialized (
+    select q.name, b.waited,
+      -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+      case
+        when _serves_queue(served, q.name) then true
+        when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
+          then true
+        when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
+        else not _no_idle_consumer(q.id)
+      end as attended
+    from queue q
+    cross join lateral (
+      select case when (select * from _has_group_limits(q.id))
+        then (_backlog(q.id, 1, clock)).oldest_ready
+        else (select clock - min(r.since) from _ready_jobs(q.id, 1, clock) r) end
+      offset 0
+    ) b (waited)
+    cross join lateral (
+      select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
+    ) p (grace)
+    where q.current and not q.paused and b.waited > p.grace
+  )
+  (select 'warning', 'no live worker', format('queue "%s"', d.name),
+    format('a job has been ready for %s', date_trunc('second', d.waited)),
+    'Start a worker for the queue, or check the queue names of the running workers.'
+  from delayed d
+  where not d.attended
+  order by d.name)
+  union all
+  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
     case w.state
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
@@ -26097,14 +26133,14 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
+      and exists (select from delayed d where _serves_queue(w.queues, d.name))
   end
-  order by w.worker;
+  order by w.worker);
 
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
     format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.')
+    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b

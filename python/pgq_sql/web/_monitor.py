@@ -32,6 +32,7 @@ from ._render import render
 
 OVERVIEW_QUEUES = 10
 
+_SEVERITIES = get_args(Severity)
 _QUEUES = """(
   select queue as name from {schema}.queues
   where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
@@ -76,7 +77,7 @@ def overview(request: Request) -> Response:
         else found
         for found in client_of(request).doctor()
     ]
-    findings.sort(key=lambda finding: get_args(Severity).index(finding.severity))
+    findings.sort(key=lambda finding: _SEVERITIES.index(finding.severity))
     values = activity(request) | _queue_page(request, OVERVIEW_QUEUES)
     return render(request, "overview", findings=findings, **values)
 

@@ -2,21 +2,15 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
 create or replace function _backlog_hint(queue_id bigint, usual text)
-returns text
-language plpgsql
+returns setof text
+language sql
 stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-begin
-  if exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current) then
-    return 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
-      'purge_queue.';
-  end if;
-  return usual;
-end
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    else usual end
 $$;

@@ -22,8 +22,11 @@ declare
   target queue;
   tail timestamptz;
 begin
-  for target in select * from queue q where q.current order by q.name loop
-    continue when not (select * from _has_group_limits(target.id));
+  for target in
+    select q.* from queue q, _has_group_limits(q.id) g (limited)
+    where q.current and g.limited
+    order by q.name
+  loop
     tail := _queue_tail(target.id, clock);
     return query
     with waiting as materialized (

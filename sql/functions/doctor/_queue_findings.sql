@@ -2,6 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  One scan of the first 1,000 due jobs of each lane finds both the expired leases and the
+--         backlog. Only a queue with group limits needs queue_stats, which omits the held jobs.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -15,6 +17,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  most constant integer := 1000;
 begin
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
@@ -42,42 +45,57 @@ begin
     and p.pids is not null;
 
   return query
-  select 'error', 'nobody sweeps', format('queue "%s"', q.name),
-    format('a lease expired at %s', x.lease_until),
+  with late as materialized (
+    select q.id, q.name, q.paused, due.*
+    from queue q
+    cross join lateral (
+      select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
+        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+      from (
+        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+      ) l
+      left join _watermark(l.id) m on m.tail <= clock
+      cross join lateral (
+        select count(*) as total, min(j.lease_until) as lease_until,
+          count(*) filter (where j.since <= clock) as ready, min(j.since) as since
+        from (
+          select r.lease_until, coalesce(r.lease_until, r.run_at) as since
+          from job r
+          where r.lane_id = l.id
+            and r.lane_id > 0
+            and r.run_at between coalesce(m.tail, '-infinity') and clock
+          order by r.run_at, r.id
+          limit most
+        ) j
+      ) x
+    ) due
+    where q.current and due.oldest_ready > interval '1 minute'
+  )
+  (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', q.lease_until),
     'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
     'sweep() every minute.'
-  from queue q
-  cross join lateral (
-    select min(y.lease_until) as lease_until
-    from (
-      select j.lease_until
-      from lane l
-      left join _watermark(l.id) m on true
-      cross join lateral (
-        select r.lease_until from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 1000
-      ) j
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-    ) y
-    where y.lease_until < clock - interval '1 minute'
-  ) x
-  where q.current and x.lease_until is not null;
-
-  return query
-  select case when s.paused then 'info' else 'warning' end,
-    case when s.paused then 'paused with jobs waiting' else 'backlog' end,
+  from late q
+  where q.lease_until < clock - interval '1 minute'
+  order by q.name)
+  union all
+  (select case when q.paused then 'info' else 'warning' end,
+    case when q.paused then 'paused with jobs waiting' else 'backlog' end,
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when s.paused then 'Call resume_queue to continue processing.'
-      else _backlog_hint(q.id,
-        'Check that workers are running, add workers, or claim larger batches.') end
-  from queue q
-  cross join lateral queue_stats(q.name, 1000) s
-  where q.current and s.oldest_ready > interval '5 minutes';
+    case when q.paused then 'Call resume_queue to continue processing.'
+      else (select * from _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.')) end
+  from late q
+  cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  cross join lateral (
+    select q.ready, q.exact, q.oldest_ready where not g.limited
+    union all
+    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    offset 0
+  ) s
+  where s.oldest_ready > interval '5 minutes'
+  order by q.name);
 end
 $$;

@@ -1,6 +1,6 @@
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
--- Locks:  as _was_claimed_since.
+-- Locks:  as _no_idle_consumer.
 -- Raises: nothing.
 -- Notes:  A dead-letter queue often has no worker by design. A long job alone is not a stall: other
 --         jobs must be waiting for the worker. Only the time up to its last report counts, because
@@ -20,28 +20,38 @@ declare
   clock constant timestamptz := _now();
   served constant text[] := array(
     select distinct unnest(w.queues) from workers w where w.state in ('live', 'stalled'));
-  delayed text[] := '{}'::text[];
-  target queue;
-  waited interval;
-  grace interval;
 begin
-  for target in select * from queue q where q.current and not q.paused order by q.name loop
-    waited := (_backlog(target.id, 1, clock)).oldest_ready;
-    grace := interval '1 minute'
-      + case when target.rate_limit is null then '0' else target.rate_interval end;
-    continue when (waited > grace) is not true;
-    delayed := delayed || target.name;
-    continue when _serves_queue(served, target.name)
-      or exists (select from queue q where q.dead_letter_queue_id = target.id and q.current)
-      or _was_claimed_since(target, clock - grace);
-    return query
-    select 'warning', 'no live worker', format('queue "%s"', target.name),
-      format('a job has been ready for %s', date_trunc('second', waited)),
-      'Start a worker for the queue, or check the queue names of the running workers.';
-  end loop;
-
   return query
-  select 'warning', 'stalled worker', format('worker "%s"', w.worker),
+  with delayed as materialized (
+    select q.name, b.waited,
+      -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
+      case
+        when _serves_queue(served, q.name) then true
+        when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
+          then true
+        when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
+        else not _no_idle_consumer(q.id)
+      end as attended
+    from queue q
+    cross join lateral (
+      select case when (select * from _has_group_limits(q.id))
+        then (_backlog(q.id, 1, clock)).oldest_ready
+        else (select clock - min(r.since) from _ready_jobs(q.id, 1, clock) r) end
+      offset 0
+    ) b (waited)
+    cross join lateral (
+      select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
+    ) p (grace)
+    where q.current and not q.paused and b.waited > p.grace
+  )
+  (select 'warning', 'no live worker', format('queue "%s"', d.name),
+    format('a job has been ready for %s', date_trunc('second', d.waited)),
+    'Start a worker for the queue, or check the queue names of the running workers.'
+  from delayed d
+  where not d.attended
+  order by d.name)
+  union all
+  (select 'warning', 'stalled worker', format('worker "%s"', w.worker),
     case w.state
       when 'stalled' then w.problem
       when 'silent' then format('no report for %s', date_trunc('second', clock - w.last_seen_at))
@@ -58,14 +68,14 @@ begin
     when 'stalled' then true
     when 'silent' then r.silent_at > clock - interval '15 minutes'
     when 'live' then w.busy_since < w.last_seen_at - interval '15 minutes'
-      and exists (select from unnest(delayed) d where _serves_queue(w.queues, d))
+      and exists (select from delayed d where _serves_queue(w.queues, d.name))
   end
-  order by w.worker;
+  order by w.worker);
 
   return query
   select 'warning', 'backlog above threshold', format('queue "%s"', q.name),
     format('more than %s ready, the first for %s', o.value, date_trunc('second', b.oldest_ready)),
-    _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.')
+    (select * from _backlog_hint(q.id, 'Add workers, or raise max_backlog with alter_queue.'))
   from (select * from queue_option i where i.name = 'max_backlog' offset 0) o
   join queue q on q.id = o.queue_id and q.current
   cross join lateral _backlog(q.id, o.value::integer + 1, clock) b

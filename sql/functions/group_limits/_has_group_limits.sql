@@ -3,7 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The planner inlines this function, so the caller's settings apply.
+-- Notes:  The planner inlines this function, so the caller's settings apply. `offset 0` keeps it
+--         from hashing a whole table when the caller examines many queues.
 create or replace function _has_group_limits(queue_id bigint)
 returns setof boolean
 language sql
@@ -11,6 +12,7 @@ stable
 as $$
   select exists (
       select from queue_option o
-      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit')
-    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id)
+      where o.queue_id = _has_group_limits.queue_id and o.name = 'group_rate_limit'
+      offset 0)
+    or exists (select from group_setting s where s.queue_id = _has_group_limits.queue_id offset 0)
 $$;

@@ -32,22 +32,7 @@ begin
     where q.id = queue_id and q.current;
     return;
   end if;
-  select count(*), clock - min(ready.since) into backlog, oldest_ready
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select coalesce(j.lease_until, j.run_at) as since
-    from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-      and j.run_at <= clock
-      and (j.lease_until is null or j.lease_until <= clock)
-    order by j.run_at, j.id
-    limit bound
-  ) ready;
+  select count(*), clock - min(r.since) into backlog, oldest_ready
+  from _ready_jobs(queue_id, bound, clock) r;
 end
 $$;

@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.cost import buffers
 from support.servers import ROOT
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
@@ -66,6 +67,40 @@ def test_open_producer(later, connect):
     other.commit()
     later.execute("select pgq_sql.sweep()")
     assert found(later, "open producer") == []
+
+
+def test_a_backlog_counts_the_ready_jobs_of_all_priorities(later, conn):
+    def enqueue(count, priority):
+        conn.execute(
+            "select pgq_sql.enqueue('wide', '1', priority => %s) from generate_series(1, %s::int)",
+            [priority, count],
+        )
+
+    def backlog():
+        query = "select detail from pgq_sql.doctor() where finding = 'backlog'"
+        return [detail.partition(",")[0] for (detail,) in conn.execute(query)]
+
+    conn.execute("select pgq_sql.create_queue('wide', visibility_timeout => '1 hour')")
+    enqueue(999, 0)
+    enqueue(5, 1)
+    conn.execute("select pgq_sql.claim('wide', 'w', 2)")
+    conn.execute("set test.ahead = '16 min'")
+    assert backlog() == ["1002 ready"]
+    enqueue(7, 0)
+    assert backlog() == ["1003 ready or more"]
+
+
+def test_doctor_reads_few_pages_for_each_queue(later):
+    def pages():
+        return buffers(later, "select * from pgq_sql.doctor()", warm_up=True)
+
+    before = pages()
+    later.execute("select pgq_sql.create_queue('q' || n) from generate_series(1, 200) n")
+    later.execute("select pgq_sql.enqueue('q' || n, '1') from generate_series(1, 200) n")
+    assert pages() <= before + 200 * 50
+    later.execute("set test.ahead = '16 min'")
+    assert len(found(later, "backlog")) == len(found(later, "no live worker")) == 200
+    assert pages() <= before + 200 * 70
 
 
 def pid_of(conn):

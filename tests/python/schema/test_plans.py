@@ -30,6 +30,8 @@ EXTRA_BOUNDS = {
     "claim of children": {"dead_job_blocks": ("(queue_id = ",)},
     "doctor": {
         "lane_id": (),
+        # It looks for a recent claim among the watermarks of a queue whose jobs are late.
+        "mark_pkey": ("(lane_id >= ", "(lane_id <= "),
         "job_claim": ("(lane_id = ", "(run_at "),
         "dead_job_blocks": ("(queue_id = ",),
         # It counts the jobs of a blocked group in all their states.

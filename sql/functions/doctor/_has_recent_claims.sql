@@ -1,26 +1,19 @@
--- _was_claimed_since: returns whether a queue has had a consumer since the given time, even one
--- that does not call report_worker.
+-- _has_recent_claims: returns one row, which is true if a consumer has claimed from the queue since
+-- the given time, even one that does not call report_worker.
 --
--- Locks:  as _no_idle_consumer.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  The evidence of a consumer is an idle lock, a watermark that claims have advanced, a
---         recent watermark whose job has ended since, or a valid lease.
+-- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
+--         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
 --         any recent watermark therefore counts as evidence.
-create or replace function _was_claimed_since(target queue, since timestamptz)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
 as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return not _no_idle_consumer(target.id) or exists (
+  select exists (
     select from mark m
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
@@ -45,6 +38,5 @@ begin
       order by r.run_at, r.id
       limit 1000
     ) j
-    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock);
-end
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock)
 $$;

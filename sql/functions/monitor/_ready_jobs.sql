@@ -1,0 +1,29 @@
+-- _ready_jobs: returns when the first n ready jobs of each lane of a queue became ready.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It ignores the pauses and rates of groups; see _backlog.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _ready_jobs(queue_id bigint, n integer, clock timestamptz)
+returns table (since timestamptz)
+language sql
+stable
+as $$
+  select ready.since
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select coalesce(j.lease_until, j.run_at) as since
+    from job j
+    where j.lane_id = l.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      and j.run_at <= clock
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    limit n
+  ) ready
+$$;
