@@ -143,3 +143,14 @@ def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jo
         claimed = worker.report.claimed
         work.go.set()
     assert claimed == 5
+
+
+@pytest.mark.parametrize(
+    ("rate", "waiting", "seconds"),
+    [(0, 500, 0), (1000, 0, 0), (1000, 25, 0), (1000, 30, 0.005), (1000, 500, 0.01)],
+)
+def test_round_trips_pause_only_while_enough_calls_wait(rate, waiting, seconds):
+    prefetch = Prefetch(500)
+    prefetch._rate = rate
+    prefetch.add([object()] * waiting, 1, 1)
+    assert max(prefetch.spare_seconds, 0) == pytest.approx(seconds)
