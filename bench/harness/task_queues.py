@@ -42,10 +42,10 @@ class TaskLibrary:
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
 PEERS = [
-    TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1500),
-    TaskLibrary("Celery", "celery", "celery_app", 3000, on_redis=True),
+    TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000),
+    TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True),
     TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True),
-    TaskLibrary("django-tasks-db", "django-tasks-db", "django_app", 600),
+    TaskLibrary("django-tasks-db", "django-tasks-db", "django_app", 500),
 ]
 
 

@@ -62,4 +62,4 @@ def unfinished() -> int:
 def work() -> None:
     """Run a worker."""
     worker_id = f"--worker-id={os.getpid()}"
-    call_command("db_worker", "--interval=0.05", "--no-startup-delay", worker_id, verbosity=0)
+    call_command("db_worker", "--interval=0.25", "--no-startup-delay", worker_id, verbosity=0)

@@ -40,9 +40,9 @@ def fill(jobs: int) -> None:
 
 def unfinished() -> int:
     """Count the unfinished jobs."""
-    return job.count("procrastinate_jobs")
+    return job.count("procrastinate_jobs where status <> 'succeeded'")
 
 
 def work() -> None:
-    """Run a worker."""
-    app.run_worker(concurrency=CONCURRENCY, delete_jobs="successful")
+    """Run a worker. It keeps done jobs, because deleting them is no faster."""
+    app.run_worker(concurrency=CONCURRENCY)

@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from contextlib import ExitStack
 from dataclasses import replace
 
 import pytest
@@ -117,3 +118,22 @@ def test_failed_worker_fails_the_run(bench_server):
         pytest.raises(RuntimeError, match="Worker exited with status 1"),
     ):
         worker.next_time()
+
+
+@pytest.mark.slow
+def test_task_that_never_starts_fails_the_run(bench_server, monkeypatch):
+    monkeypatch.setattr(task_queues, "TIMEOUT", 0)
+    with ExitStack() as stack:
+        queue = task_queues.TaskQueue(stack, bench_server, task_queues.OURS, jobs=1)
+        with pytest.raises(RuntimeError, match="pgq_sql did not finish its jobs"):
+            queue.wait_until_finished(1)
+
+
+def test_task_libraries_are_skipped_with_a_message(monkeypatch, capsys):
+    absent = [replace(peer, distribution="absent") for peer in task_queues.PEERS]
+    monkeypatch.setattr(task_queues, "PEERS", absent)
+    monkeypatch.setattr(shutil, "which", lambda _: None)
+    assert task_queues.peer_versions.__wrapped__() == {}
+    printed = capsys.readouterr().out
+    assert "skipping Celery: it needs redis-server" in printed
+    assert "skipping procrastinate: it needs the extra bench-peers" in printed
