@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(44);
+select plan(47);
 select create_queue('q', max_payload => 100);
 
 select is((select outcome from enqueue('q')), 'inserted', 'only the queue is required');
@@ -84,6 +84,12 @@ select throws_ok(
 select throws_ok(
   $$ select * from enqueue_many('q', array['1', to_jsonb(repeat('x', 100))]) $$,
   'JQ007', null, 'one large item rejects the batch');
+select throws_ok(
+  $$ select * from enqueue_many('q', array['1', null]::jsonb[], max_attempts => 3) $$,
+  '22023', null, 'one bad item rejects a batch with options');
+select throws_ok(
+  $$ select * from enqueue_many('q', array['1', to_jsonb(repeat('x', 100))], max_attempts => 3) $$,
+  'JQ007', null, 'one large item rejects a batch with options');
 select is((select count(*) from jobs where payload in ('1', '2', '3')), 3::bigint,
   'a rejected batch leaves nothing');
 select throws_ok(
@@ -125,6 +131,7 @@ select is(
 from unnest(array[
   'enqueue(''q'', delay => %L)', 'enqueue_many(''q'', ''{1}'', delays => array[%L::interval])',
   'publish(''w'', delay => %L)']) call;
+select is(pg_temp.notified_by($$ enqueue_many('q', '{1}') $$), 'q', 'a plain batch notifies');
 
 select is(
   pg_temp.notified_by(format('release(%s, %s)', job_id, token)), 'q', 'release notifies')

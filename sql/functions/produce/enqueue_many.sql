@@ -45,6 +45,18 @@ declare
   ids bigint[];
 begin
   target := _find_queue(queue);
+  if target.policy = 'standard' and options = '{}'
+    and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
+    and num_nonnulls(priorities, delays, run_ats, headers, max_attempts, visibility_timeout,
+      expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
+      group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
+      on_dead) = 0
+  then
+    ids := _insert_plain_batch(target, payloads);
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+    return;
+  end if;
+
   if payloads is null then
     raise exception 'payloads must not be null' using errcode = '22023';
   end if;

@@ -42,6 +42,7 @@ CHILD = "enqueue('q', parent_id => 1)"
         ([], ENQUEUE, 1),
         ([], "enqueue('q', delay => '0')", 1),
         ([], "count(*) from enqueue_many('q', '{1}')", 1),
+        ([], "count(*) from enqueue_many('q', '{1}', max_attempts => 3)", 1),
         (["subscribe('a', 'q')"], "publish('a')", 1),
         (["enqueue('q', delay => '1 hour')"], "promote(1)", 1),
         (["enqueue('q', delay => '1 hour')"], "reschedule(1, '2001-01-01Z')", 1),

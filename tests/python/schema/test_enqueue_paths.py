@@ -42,3 +42,18 @@ def test_every_path_stores_the_same_job(admin, options):
         " group by to_jsonb(j) - array['id', 'dedup_key', 'group_key', 'turn']"
     )
     assert copies.fetchall() == [(4,)]
+
+
+@pytest.mark.parametrize("settings", ["", ", expires_in => '60 days', keep_done => '1 day'"])
+def test_plain_batch_stores_the_same_jobs(admin, settings):
+    inject(admin, redefine("_now", "return timestamptz '2030-03-01 00:00+00';"))
+    admin.execute("set timezone = 'Europe/Berlin'")
+    admin.execute(f"select pgq_sql.create_queue('q'{settings})")
+    admin.execute("select pgq_sql.enqueue('q', p) from unnest('{2,1}'::jsonb[]) p")
+    plain = admin.execute("select * from pgq_sql.enqueue_many('q', '{2,1}')").fetchall()
+    admin.execute("select pgq_sql.enqueue_many('q', '{2,1}', priorities => '{null,null}')")
+    copies = admin.execute(
+        "select array_agg(id order by id) from pgq_sql.job j group by to_jsonb(j) - 'id' order by 1"
+    )
+    assert plain == [(1, 3, "inserted"), (2, 4, "inserted")]
+    assert copies.fetchall() == [([1, 3, 5],), ([2, 4, 6],)]
