@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from bench.compare import TREE, schema_script
+from bench.harness.contenders import PAYLOAD, bare_insert
 from bench.harness.server import Server
 from pgq_sql._db._launcher import Cluster, as_account, find_bindir
 
@@ -65,20 +66,34 @@ PHASES = (
     {"claim of 100, own timeout": "claim('plain', 'w', 100, '1 min')", "": f"ack_many({batch(1)})"},
     {"": "claim('kept', 'w', 100)", "ack_many of 100, history": f"ack_many({batch(2)})"},
 )
+# The overhead of enqueue_many depends on the payload, because it measures the length of its text.
+BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOAD}, '{{100}}')"}
 # With a running clock, a slow call would run maintenance or cross into the next time bucket.
 SETUP = b"""
 create or replace function pgq_sql._now() returns timestamptz return timestamptz '2030-01-01 UTC';
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
 from unnest('{plain,group,other}'::text[]) name;
 select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');"""
+OTHER = 3
+"""The id and version of the queue `other`."""
+
+
+def phases() -> Iterator[dict[str, str]]:
+    """Yield the statements of each phase by name."""
+    for phase in PHASES:
+        yield {name: f"select r is null from pgq_sql.{call} r" for name, call in phase.items()}
+    for kind, payloads in BATCHES.items():
+        many = f"select job_id from pgq_sql.enqueue_many('other', {payloads})"
+        bare = bare_insert(payloads, queue_id=OTHER, clock="pgq_sql._now()")
+        yield {f"enqueue_many of 100 {kind}": many, f"bare insert of 100 {kind}": bare}
 
 
 def statements() -> Iterator[tuple[str | None, str]]:
     """Yield each statement with the name under which it is counted, or with None."""
-    for phase in PHASES:
+    for phase in phases():
         yield None, "deallocate all"
-        for place, call in enumerate(phase.values()):
-            yield None, f"prepare s{place} (bigint) as select r is null from pgq_sql.{call} r"
+        for place, statement in enumerate(phase.values()):
+            yield None, f"prepare s{place} (bigint) as {statement}"
         for number in range(1, CALLS + 1):
             for place, name in enumerate(phase):
                 yield name if number > WARM_UP else None, f"execute s{place} ({number})"
@@ -135,6 +150,10 @@ def main() -> None:
     for name, new in after.items():
         counts = f"{before[name] / 1000:,.0f} | {new / 1000:,.0f}"
         print(f"| {name} | {counts} | {new / before[name]:.3f} | {new / after['enqueue']:.2f} |")
+    print()
+    for kind in BATCHES:
+        ratio = after[f"bare insert of 100 {kind}"] / after[f"enqueue_many of 100 {kind}"]
+        print(f"A bare insert of 100 {kind} takes {ratio:.2f} of the instructions of enqueue_many.")
 
 
 if __name__ == "__main__":

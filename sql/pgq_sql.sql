@@ -11549,6 +11549,46 @@ $$;
 
 comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
 
+-- _insert_plain_batch: does the same as _insert_batch for jobs that have only a payload.
+--
+-- Locks:  as _register_producer.
+-- Raises: as _check_jobs.
+-- Notes:  _insert_batch initializes its expressions for the optional arguments in every call and
+--         evaluates them for every job, even if all the arguments are null.
+create or replace function _insert_plain_batch(target queue, payloads jsonb[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane constant bigint := _lane_id(target.id);
+  clock timestamptz;
+  ids bigint[];
+begin
+  clock := _producer_clock(lane);
+  with inserted as (
+    insert into job (lane_id, run_at, enqueued_at, settings, expires_at, keep_done, payload)
+    select lane, clock, clock, target.version, clock + target.expires_in, target.keep_done,
+      u.payload
+    from (select unnest(payloads)) u (payload)
+    where _fits(u.payload, target.max_payload)
+    returning id
+  )
+  select array_agg(i.id) into ids from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, null, null, null, null);
+  end if;
+  if not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _insert_plain_batch is 'Private: does the same as _insert_batch for jobs that have only a payload.';
+
 -- _outbox_request: returns the request that the arguments of enqueue_outbox describe.
 --
 -- Locks:  none.
@@ -12035,6 +12075,18 @@ declare
   ids bigint[];
 begin
   target := _find_queue(queue);
+  if target.policy = 'standard' and options = '{}'
+    and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
+    and num_nonnulls(priorities, delays, run_ats, headers, max_attempts, visibility_timeout,
+      expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
+      group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
+      on_dead) = 0
+  then
+    ids := _insert_plain_batch(target, payloads);
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+    return;
+  end if;
+
   if payloads is null then
     raise exception 'payloads must not be null' using errcode = '22023';
   end if;

@@ -54,11 +54,12 @@ def enqueue_many(n: int, options: str = "") -> Load:
     return Load(our_schema, f"select job_id from {call};", n)
 
 
-def bare_insert(payloads: str, clock: str = "now()") -> str:
-    """Return a statement that writes the rows of an enqueue_many into the first queue."""
+def bare_insert(payloads: str, queue_id: int = 1, clock: str = "now()") -> str:
+    """Return a statement that writes the rows of an enqueue_many into an unaltered queue."""
     return (
         "insert into pgq_sql.job (lane_id, run_at, enqueued_at, settings, payload)"
-        f" select pgq_sql._lane_id(1), {clock}, {clock}, 1, unnest({payloads}) returning id"
+        f" select pgq_sql._lane_id({queue_id}), {clock}, {clock}, {queue_id}, unnest({payloads})"
+        " returning id"
     )
 
 
