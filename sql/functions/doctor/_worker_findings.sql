@@ -26,7 +26,7 @@ begin
     select q.name, b.waited,
       -- CASE makes the cheap tests first, and tries the idle lock only if it has to.
       case
-        when _serves_queue(served, q.name) then true
+        when served <> '{}' and _serves_queue(served, q.name) then true
         when exists (select from queue o where o.dead_letter_queue_id = q.id and o.current)
           then true
         when (select * from _has_recent_claims(q, clock - p.grace, clock)) then true
