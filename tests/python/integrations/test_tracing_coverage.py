@@ -19,6 +19,7 @@ CALLS = {
 OUTBOX = {"enqueue_outbox", "deliver_outbox"}
 # The jobs of a schedule are enqueued later, on behalf of no caller. next_runs only lists times.
 UNTRACED = {"schedule", "declare_schedules", "next_runs"}
+SIGNALS = {"signal", "signal_by_external_id"}
 
 # A function that adds a new job takes its content, or is volatile and open to producers.
 # Other functions can only restore a job, which keeps its original headers.
@@ -44,7 +45,7 @@ def producer(client, database):
 
 def test_every_function_that_creates_jobs_is_covered(as_role):
     creating = {name for (name,) in as_role("producer").execute(CREATING)}
-    assert creating == set(CALLS) | OUTBOX | UNTRACED
+    assert creating == set(CALLS) | OUTBOX | UNTRACED | SIGNALS
 
 
 @pytest.mark.parametrize("kind", [TracedClient, TracedAsyncClient])
