@@ -9,7 +9,8 @@ import itertools
 import os
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from typing import Any
 
 import psycopg
 
@@ -18,7 +19,9 @@ from pgq_sql import Batch, BatchConsumer, Client, RunningJob, Worker
 THREADS = 8
 """The default concurrency of a worker."""
 LOOP_CLAIM = 100
-BATCH_SIZE, BATCH_THREADS = 1000, 4
+BATCH_SIZE, BATCH_THREADS = 1000, 2
+BATCH_WORKERS = {"BatchConsumer": 3, "BatchConsumer, 1 worker": 1}
+"""A worker has one claim in progress at a time, like each `localConcurrency` of pg-boss."""
 INSERT = "insert into effect (job) values (%s)"
 HANDLED = itertools.count(1)
 
@@ -61,19 +64,26 @@ def loop(worker: str) -> None:
                         raise psycopg.Rollback
 
 
+def work(handler: Any, concurrency: int) -> None:
+    """Run one worker."""
+    with Client(URI) as client:
+        Worker(client, {"bench": handler}, concurrency=concurrency).run()
+
+
 def main() -> None:
     """Run the contender."""
     report()
-    if NAME == "psycopg loop":
-        with ThreadPoolExecutor(THREADS) as threads:
-            list(threads.map(loop, [f"loop {number}" for number in range(THREADS)]))
-        return
-    with Client(URI) as client:
-        if NAME == "BatchConsumer":
+    with ThreadPoolExecutor(THREADS) as threads:
+        if NAME == "psycopg loop":
+            running = [threads.submit(loop, f"loop {number}") for number in range(THREADS)]
+        elif NAME in BATCH_WORKERS:
             consumer = BatchConsumer(count_batch, size=BATCH_SIZE)
-            Worker(client, {"bench": consumer}, concurrency=BATCH_THREADS).run()
+            workers = range(BATCH_WORKERS[NAME])
+            running = [threads.submit(work, consumer, BATCH_THREADS) for _ in workers]
         else:
-            Worker(client, {"bench": insert}, concurrency=THREADS).run()
+            running = [threads.submit(work, insert, THREADS)]
+        for one in as_completed(running):
+            one.result()
 
 
 if __name__ == "__main__":

@@ -6,9 +6,9 @@ Both scenarios empty a full queue, and are timed from the start of the worker to
 its default settings. Each thread of the loop claims 100 jobs, and for each sends BEGIN, the insert,
 `ack` (checking its outcome) and COMMIT. The loop renews no leases and has no timeouts.
 
-`batch`: handlers do nothing, and both sides keep finished jobs. `BatchConsumer` has `size=1000` and
-`concurrency=4` on a queue with `keep_done`. pg-boss has `batchSize: 5000`, `localConcurrency: 4`
-and `burstWhenBatchFull`.
+`batch`: handlers do nothing, and both sides keep finished jobs. pg-boss runs 4 workers in one
+process (`localConcurrency`), with `batchSize: 5000` and `burstWhenBatchFull`. `BatchConsumer` runs
+in 3 workers in one process, or in 1, with `size=1000`, `concurrency=2` and `keep_done`.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ BATCH = Library(
     schema=partial(our_schema, ", keep_done => '1 day'"),
     program="handlers_main.py",
 )
+ONE_WORKER = replace(BATCH, name="BatchConsumer, 1 worker")
 BOSS = "pg-boss"
 
 
@@ -69,8 +70,8 @@ def transactions(server: Server, scale: float) -> Round:
 
 def batches(server: Server, scale: float) -> Round:
     """Return the jobs per second of each batch handler."""
-    jobs = FILL * max(1, round(60 * scale))
-    history = {BATCH: "pgq_sql.done_job"}
+    jobs = FILL * max(1, round(50 * scale))
+    history = dict.fromkeys([BATCH, ONE_WORKER], "pgq_sql.done_job")
     history |= {peer: "pgboss.job" for peer in available_peers() if peer.name == BOSS}
     return {
         library.name: jobs_per_second(server, library, jobs, history[library])
@@ -84,5 +85,12 @@ SCENARIOS = [
         transactions,
         [Row("handlers that insert a row in job.transaction()", TRANSACTION.name, LOOP.name, 0.9)],
     ),
-    Scenario("batch", batches, [Row("no-op batch handlers with history", BATCH.name, BOSS, 1.3)]),
+    Scenario(
+        "batch",
+        batches,
+        [
+            Row("no-op batch handlers with history", BATCH.name, BOSS, 1.3),
+            Row("no-op batch handlers with history, 1 worker", ONE_WORKER.name, BOSS),
+        ],
+    ),
 ]
