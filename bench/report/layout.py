@@ -60,16 +60,13 @@ TABLES = {
         ),
     ],
     "libraries": [
-        Line("Enqueue 1,000 jobs", "client", "Client.enqueue_many of 1,000"),
-        Line(
-            "No-op batches, with history",
-            "batch",
-            "no-op batch handlers with history",
-        ),
         Line("No-op jobs, `Worker`", "worker", "Worker, no-op jobs"),
         Line("No-op jobs, `AsyncWorker`", "worker", "AsyncWorker, no-op jobs"),
+        Line("No-op batches, 1 worker", "batch", "no-op batch handlers with history, 1 worker"),
+        Line("No-op batches, 3 workers", "batch", "no-op batch handlers with history"),
         Line("Pick-up latency, `Worker`", "pickup", "Worker, pick-up latency"),
         Line("Pick-up latency, `AsyncWorker`", "pickup", "AsyncWorker, pick-up latency"),
+        Line("Enqueue 1,000 jobs", "client", "Client.enqueue_many of 1,000"),
     ],
     "steps": [
         Line(f"{kind.capitalize()} steps", "steps", f"tasks with 5 {kind} steps")
