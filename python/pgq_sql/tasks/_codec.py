@@ -96,7 +96,7 @@ class Codec:
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Mapping[str, object]:
         """Return the given arguments by name, in the order of the parameters."""
-        given = dict(zip(self._positional, args, strict=False), **kwargs)
+        given = {**dict(zip(self._positional, args, strict=False)), **kwargs}
         bound = {key: given[key] for key in self._fields if key in given}
         if len(bound) == len(args) + len(kwargs) and bound.keys() >= self._required:
             return bound

@@ -10,6 +10,7 @@ import pytest
 from pgq_sql import Client, InvalidArgument
 from pgq_sql._values._field import Field
 from pgq_sql.tasks import Tasks
+from pgq_sql.tasks._codec import Codec
 
 pytestmark = pytest.mark.quick
 
@@ -67,6 +68,13 @@ def test_arguments_bind_as_in_a_call():
                     task.prepare(*args, **kwargs)
             else:
                 assert list(task.prepare(*args, **kwargs).payload.items()) == [*expected.items()]
+
+
+def test_a_payload_key_that_a_custom_loads_has_converted_is_invalid():
+    def function(a: int = 0) -> None: ...
+
+    with pytest.raises(InvalidArgument, match="task f: "):
+        Codec("f", function).decode({1: 1})
 
 
 def test_a_client_may_change_the_headers_of_one_job(database, client):
