@@ -87,10 +87,9 @@ class Prefetch:
         """The number of additional calls that may wait."""
         return self._window - len(self._waiting)
 
-    @property
-    def spare_seconds(self) -> float:
-        """The time for which the next round trip can wait and still leave half of the prefetch."""
-        seconds_of_work = len(self._waiting) / self._rate if self._rate else 0.0
+    def spare_seconds(self, idle_slots: int) -> float:
+        """Return how long the next round trip can wait and still leave half of the prefetch."""
+        seconds_of_work = -idle_slots / self._rate if self._rate else 0.0
         return min(seconds_of_work - PREFETCH_SECONDS / 2, MAX_SPARE_SECONDS)
 
     def wanted(self, idle_slots: int) -> int:
