@@ -144,3 +144,12 @@ LEAKED = []
 def leak(job):
     LEAKED.append(b"x" * LEAK)
     return os.getpid()
+
+
+class LogsWhenCollected(dict):
+    def __del__(self):
+        logging.getLogger("app").warning("x" * 2_000_000)
+
+
+def log_between_calls(job):
+    return LogsWhenCollected()

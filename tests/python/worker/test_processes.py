@@ -28,7 +28,7 @@ from pgq_sql.metrics import timed
 from pgq_sql.tracing import traced
 from support import process_app as app
 from support.servers import ROOT, wait_until
-from support.workers import SECOND, WAIT_TIMEOUT, messages, running, states
+from support.workers import SECOND, WAIT_TIMEOUT, force_prefetch, messages, running, states
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
 slow = pytest.mark.slow
@@ -94,6 +94,14 @@ def test_outcomes_and_logs_reach_the_parent(client, conn, caplog):
     assert caplog.messages.count("job ran") == 1
     assert "result dropped: not JSON serializable" in caplog.text
     wait_for_exit([pid])
+
+
+def test_a_large_call_reaches_a_child_that_is_sending_a_large_log_record(client, monkeypatch):
+    force_prefetch(monkeypatch, 2)
+    client.enqueue_many("q", ["", "x" * 900_000], max_attempts=2)
+    consumer = Consumer(app.log_between_calls, timeout=5 * SECOND)
+    report = Worker(client, {"q": consumer}, processes=1).run(until_idle=True)
+    assert (report.acked, report.retried) == (2, 0)
 
 
 @pytest.mark.parametrize(

@@ -70,8 +70,9 @@ class ProcessGroup:
 
     def send(self, *message: object) -> None:
         """Send a message that the child reads between calls. `receive` reports an ended child."""
-        with suppress(OSError):
-            self._calls.send(*message)
+        # A finalizer or a signal handler of the child may have to send a log record first.
+        with suppress(EOFError, OSError):
+            self._calls.send_reading_ahead(*message)
 
     def notify(self, *message: object) -> None:
         """Like `send`, but the child reads the message at once."""
