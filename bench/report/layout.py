@@ -15,7 +15,7 @@ class Line:
     scenario: str
     work: str
     baseline: str = ""
-    """What the line is compared with, if that is not another library."""
+    """What the line is compared with, if that is not another queue."""
 
     def select(self, rows: list[Comparison]) -> list[Comparison]:
         """Return the line's rows."""
@@ -66,11 +66,19 @@ TABLES = {
         Line("No-op batches, 3 workers", "batch", "no-op batch handlers with history"),
         Line("Pick-up latency, `Worker`", "pickup", "Worker, pick-up latency"),
         Line("Pick-up latency, `AsyncWorker`", "pickup", "AsyncWorker, pick-up latency"),
-        Line("Enqueue 1,000 jobs", "client", "Client.enqueue_many of 1,000"),
+        Line("Enqueue 1,000 jobs in one call", "client", "Client.enqueue_many of 1,000"),
     ],
     "steps": [
         Line(f"{kind.capitalize()} steps", "steps", f"tasks with 5 {kind} steps")
         for kind in ("no-op", "transactional")
+    ],
+    "transaction": [
+        Line(
+            "Handlers with `job.transaction()`",
+            "transaction",
+            "handlers that insert a row in job.transaction()",
+            "a psycopg loop",
+        ),
     ],
     "claimers": [
         Line(f"{n} sessions", "claimers", f"claim and ack of 10, {n} claimers")
@@ -84,13 +92,13 @@ TABLES = {
             "10,000 groups, round robin",
             "round-robin",
             "round robin: claim and ack of 10 in 10,000 groups",
-            "the default order",
+            "10,000 groups, default order",
         ),
         Line(
             "10,000 groups, each with a rate",
             "group-rate",
             "claim and ack of 10 in 10,000 groups with a rate",
-            "no rate",
+            "10,000 groups, no rate",
         ),
         Line(
             "New group behind 100,000 throttled jobs",
