@@ -15947,9 +15947,9 @@ begin
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
   loop
+    select (j.expires_at <= _now()) is not true into live
     -- test point: signal lock
-    select (j.expires_at <= _now()) is not true into live from job j where j.id = job_id
-    for key share;
+    from job j where j.id = job_id for key share;
     exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;

@@ -89,7 +89,7 @@ def test_an_old_snapshot_saves_no_step_after_a_second_claim(stage, isolation):
     "fault",
     [
         replace_at("wait lock", "from job j where j.id = job_id and j.token = token;"),
-        replace_at("signal lock", "perform from job j where j.id = job_id;"),
+        replace_at("signal lock", "from job j where j.id = job_id;"),
     ],
     ids=["wait_for", "signal"],
 )

@@ -242,6 +242,8 @@ class TestValidation:
             Worker(client, {"q": handle})
         with pytest.raises(TypeError, match="must be callable"):
             Worker(client, {"q": None})
+        with pytest.raises(TypeError, match=r"handlers must map queue names.*tasks\.worker"):
+            Worker(client, handle)
         wrong = [
             {"concurrency": 0},
             {"prefetch": -1},

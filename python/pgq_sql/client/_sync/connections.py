@@ -87,7 +87,7 @@ class OwnConnections:
         eager: bool = False,
         keep_idle: bool = True,
     ) -> None:
-        self._connect = connect
+        self._new_connection = connect
         self._sessions = sessions
         self._limit = limit
         self._blocking = blocking
@@ -157,7 +157,7 @@ class _Loan:
 
     def _open(self) -> Connection[Any]:
         pool = self._pool
-        conn = self._conn = pool._connect()
+        conn = self._conn = pool._new_connection()
         pool._sessions.register(conn)
         if pool._eager and self._slots.in_use + len(self._idle) < pool._limit:
             with suppress(OperationalError), pool.connection():
@@ -187,7 +187,7 @@ class PoolConnections:
     def __init__(self, pool: Pool, connect: Connect, sessions: Sessions) -> None:
         check_pool(pool, "ConnectionPool")
         self._pool = pool
-        self._connect = connect
+        self._new_connection = connect
         self._sessions = sessions
         self._for_handlers = False
         self._in_child: OwnConnections | None = None
@@ -203,7 +203,9 @@ class PoolConnections:
 
     def reset_in_child(self) -> None:
         if self._in_child is None and not self._pool.closed:
-            self._in_child = OwnConnections(self._connect, self._sessions, self._pool.max_size)
+            self._in_child = OwnConnections(
+                self._new_connection, self._sessions, self._pool.max_size
+            )
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))

@@ -128,6 +128,11 @@ class Consumers(dict[str, AnyConsumer]):
 
 def consumers(handlers: Mapping[str, object]) -> Consumers:
     """Return each queue's consumer, giving bare handlers the default options."""
+    if not hasattr(handlers, "items"):
+        raise TypeError(
+            f"handlers must map queue names to handlers, not be {type(handlers).__name__};"
+            " for typed tasks, call tasks.worker()"
+        )
     found: dict[str, AnyConsumer] = {
         queue: one if isinstance(one, Consumer | BatchConsumer) else Consumer(one)
         for queue, one in handlers.items()
