@@ -80,7 +80,7 @@ class PayloadTooLarge(PgqError):
 class LimitExceeded(PgqError):
     """The job has too many steps and waits, or too many signals."""
 
-    code = "54000"
+    code = "JQ008"
 
 
 class InvalidArgument(PgqError, ValueError):
@@ -165,6 +165,7 @@ _BY_SQLSTATE = {
         UnknownOption,
         VersionMismatch,
         PayloadTooLarge,
+        LimitExceeded,
         InvalidArgument,
         NotAllowed,
     )
@@ -209,10 +210,7 @@ def from_database(error: BaseException) -> PgqError | None:
             "conn= must not be connected to a router, because a rollback would not undo the call",
             hint="Omit conn=, pass a connection to the queue's shard, or use pgq_sql.outbox.",
         )
-    kind: type[PgqError] | None = _BY_SQLSTATE.get(sqlstate)
-    # PostgreSQL uses the same SQLSTATE for its own limits, which remain driver exceptions.
-    if sqlstate == LimitExceeded.code and "the job has too many" in (message or ""):
-        kind = LimitExceeded
+    kind = _BY_SQLSTATE.get(sqlstate)
     if kind is None and sqlstate.startswith("22") and sqlstate != _IDS_USED_UP:
         kind = InvalidArgument
     if kind is None:

@@ -74,7 +74,7 @@ select throws_ok(
   $$select signal(1, i::text, to_jsonb(repeat('x', 1000000))) from generate_series(1, 17) i$$,
   'JQ007', null, 'large values in all');
 select throws_ok(
-  $$select save_step(1, 6, i::text) from generate_series(1, 1000) i$$, '54000',
+  $$select save_step(1, 6, i::text) from generate_series(1, 1000) i$$, 'JQ008',
   'the job has too many steps', 'too many steps');
 
 select ack(1, 6);

@@ -17,11 +17,11 @@ SQLSTATES = frozenset(
         "JQ005",  # unknown option
         "JQ006",  # version mismatch
         "JQ007",  # payload too large
+        "JQ008",  # too many steps or signals
         "22023",  # bad argument
         "42501",  # not allowed
         "0A000",  # server too old
         "25001",  # needs a READ COMMITTED transaction
-        "54000",  # too many steps or signals
     }
 )
 

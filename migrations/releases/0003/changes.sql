@@ -5289,7 +5289,7 @@ begin
           'The limits are 1048576 bytes for one %s and 16777216 for all of a job.', what);
   elsif stored.n >= 1000 then
     raise exception 'the job has too many %s', what
-      using errcode = '54000',
+      using errcode = 'JQ008',
         detail = format('job %s', job_id),
         hint = case when is_signal then 'The limit is 1000.'
           else 'The limit is 1000, including waits. Continue the work in a new job.' end;
@@ -14382,7 +14382,7 @@ comment on function save_step is
   'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
   'change nothing. To make other writes happen exactly once, make them in the same transaction and '
   'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
-  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, 54000, JQ004, JQ007.';
+  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, JQ004, JQ007, JQ008.';
 
 create or replace function schema_version()
 returns text
@@ -14713,7 +14713,7 @@ comment on function signal is
   'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
   'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
   'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
-  'Errors: 22023, 54000, JQ007.';
+  'Errors: 22023, JQ007, JQ008.';
 
 create or replace function signal_by_external_id(
   queue text,
@@ -14749,7 +14749,7 @@ $$;
 
 comment on function signal_by_external_id is
   'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
-  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, 54000, JQ007.';
+  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, JQ007, JQ008.';
 
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
@@ -15039,7 +15039,7 @@ comment on function wait_for is
   'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
   '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
   'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
-  'wait that nobody signals. Each signal ends one wait. Errors: 22023, 54000, JQ004; 25001 above '
+  'wait that nobody signals. Each signal ends one wait. Errors: 22023, JQ004, JQ008; 25001 above '
   'READ COMMITTED.';
 
 comment on sequence last_sweep is

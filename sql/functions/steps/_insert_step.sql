@@ -2,7 +2,7 @@
 -- name is in use.
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
--- Raises: JQ007 if the value, or all values of the job, are too large; 54000 for too many rows;
+-- Raises: JQ007 if the value, or all values of the job, are too large; JQ008 for too many rows;
 --         JQ006 after a downgrade.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
@@ -46,7 +46,7 @@ begin
           'The limits are 1048576 bytes for one %s and 16777216 for all of a job.', what);
   elsif stored.n >= 1000 then
     raise exception 'the job has too many %s', what
-      using errcode = '54000',
+      using errcode = 'JQ008',
         detail = format('job %s', job_id),
         hint = case when is_signal then 'The limit is 1000.'
           else 'The limit is 1000, including waits. Continue the work in a new job.' end;

@@ -59,4 +59,4 @@ comment on function save_step is
   'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
   'change nothing. To make other writes happen exactly once, make them in the same transaction and '
   'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
-  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, 54000, JQ004, JQ007.';
+  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, JQ004, JQ007, JQ008.';

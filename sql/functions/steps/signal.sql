@@ -61,4 +61,4 @@ comment on function signal is
   'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
   'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
   'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
-  'Errors: 22023, 54000, JQ007.';
+  'Errors: 22023, JQ007, JQ008.';

@@ -37,4 +37,4 @@ $$;
 
 comment on function signal_by_external_id is
   'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
-  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, 54000, JQ007.';
+  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, JQ007, JQ008.';

@@ -81,5 +81,5 @@ comment on function wait_for is
   'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
   '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
   'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
-  'wait that nobody signals. Each signal ends one wait. Errors: 22023, 54000, JQ004; 25001 above '
+  'wait that nobody signals. Each signal ends one wait. Errors: 22023, JQ004, JQ008; 25001 above '
   'READ COMMITTED.';

@@ -18,7 +18,7 @@ EQUIVALENT = {
         "only delays the next watermark"
     ),
     "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
-    "_apply_import/clock/_now()": "the error history is due for a sweep either way",
+    "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
     "_apply_on_dead/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
     "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",
     "_apply_on_dead/wait/skip locked": "_evaluate_deps has locked the rows",
@@ -73,7 +73,7 @@ EQUIVALENT = {
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
-    "_park_group_backlog/comparison/cardinality(holders) > target.group_limit": (
+    "_park_group_backlog/comparison/cardinality(holders) > slots": (
         "no holder is in excess at the boundary"
     ),
     "_park_group_jobs/fence/x.lease_until is null (after _turn_holds_slot() and x.run_at <= clock and)": (

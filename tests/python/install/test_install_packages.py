@@ -212,7 +212,7 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     # The test helpers import these only for a connection of that library.
     adapters = {f"pgq_sql.testing._transactions.{name}" for name in ("_django", "_sqlalchemy")}
     unimportable = [name for name in unimportable if name not in adapters]
-    of_extras = re.compile(r"pgq_sql\.(cli\b.*|django\b.*|tasks\b.*|web\b.*|demo|metrics|tracing)")
+    of_extras = re.compile(r"pgq_sql\.((cli|django|tasks|_values|web)\b.*|demo|metrics|tracing)")
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     rejected = alone.run("pgq", "version", fails=True)
     assert rejected.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"

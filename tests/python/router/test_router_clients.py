@@ -77,7 +77,7 @@ def test_commands_and_dashboard_manage_a_group(cluster, web, client):
     submit(web, web.get("/group/remove-limits?queue=q2&group_key=k"), "Remove limits")
     pgq(cluster.dsn, "groups", "pause", "q1", "k")
     (row,) = pgq(cluster.dsn, "groups").out.splitlines()[1:]
-    assert row.split() == ["q1", "k", "unlimited", "5", "resumed"]
+    assert row.split() == ["q1", "k", "unlimited", "5", "no", "end"]
     assert "until resumed" in web.get(f"/jobs/{client.enqueue('q1', group_key='k').job_id}").text
     submit(web, web.get("/queue?name=q1"), "Resume group")
     submit(web, web.get("/group/remove-limits?queue=q1&group_key=k"), "Remove limits")
