@@ -73,9 +73,6 @@ EQUIVALENT = {
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
-    "_park_group_backlog/comparison/cardinality(holders) > slots": (
-        "no holder is in excess at the boundary"
-    ),
     "_park_group_jobs/fence/x.lease_until is null (after _turn_holds_slot() and x.run_at <= clock and)": (
         "the group lock excludes claims"
     ),
