@@ -88,13 +88,15 @@ PAGE_LIMITS = {
     "claim": 2000,
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
+    "dead_letter_many of an irregular batch": 800,
     "doctor": 5000,
     "list_jobs": 2500,
     "sweep": 60_000,
 }
 """Exceptions to MAX_PAGES. A claim may sweep up to 1,000 running jobs. Parking a job writes to each
 index. doctor reads the jobs finished since the last vacuum, and catalog pages to verify the
-functions, grants and indexes. list_jobs reads every partition."""
+functions, grants and indexes. list_jobs reads every partition. A death touches up to about
+60 pages for each job."""
 
 SETTLING = ("heartbeat_many", "release_many", "retry_many", "dead_letter_many", "ack_many")
 # The initial number of jobs, whether a bulk load follows, and when ANALYZE runs.
