@@ -2,12 +2,11 @@
 
 import threading
 import time
-from unittest.mock import Mock
 
 import pytest
 
 from pgq_sql import Worker
-from pgq_sql.worker._dispatch import _dispatcher, _prefetch
+from pgq_sql.worker._dispatch import _prefetch
 from pgq_sql.worker._dispatch._prefetch import Prefetch
 from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
@@ -144,23 +143,3 @@ def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jo
         claimed = worker.report.claimed
         work.go.set()
     assert claimed == 5
-
-
-@pytest.mark.parametrize(
-    ("rate", "waiting", "seconds"),
-    [(0, 500, 0), (1000, 0, 0), (1000, 25, 0), (1000, 30, 0.005), (1000, 500, 0.01)],
-)
-def test_round_trips_pause_only_while_enough_calls_wait(rate, waiting, seconds):
-    prefetch = Prefetch(500)
-    prefetch._rate = rate
-    assert max(prefetch.spare_seconds(-waiting), 0) == pytest.approx(seconds)
-
-
-def test_jobs_for_idle_slots_cause_no_pause(client, monkeypatch):
-    """The runner may not have taken such a job yet when the dispatcher decides."""
-    pauses = []
-    monkeypatch.setattr(_dispatcher, "time", Mock(wraps=time, sleep=pauses.append))
-    monkeypatch.setattr(Prefetch, "measure", lambda self: setattr(self, "_rate", 10.0))
-    client.enqueue_many("q", list(range(20)))
-    assert Worker(client, {"q": Record()}, concurrency=1).run(until_idle=True).acked == 20
-    assert not pauses

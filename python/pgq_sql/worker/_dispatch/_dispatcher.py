@@ -180,9 +180,6 @@ class Dispatcher:
                 if not self._awaits_sweep:
                     return
                 self._sweeper.request()
-            if settlements and (seconds := self._calls.spare_seconds) > 0:
-                # A round trip for every few jobs would take CPU time from the handlers.
-                time.sleep(seconds)
             self._sleep()
 
     def _drain(self) -> None:

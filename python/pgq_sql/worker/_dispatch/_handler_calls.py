@@ -130,11 +130,6 @@ class HandlerCalls:
         slots = self.runner.slots
         return self.prefetch.wanted(slots - self.active) if slots else 0
 
-    @property
-    def spare_seconds(self) -> float:
-        """The time for which the next round trip can wait. It is not positive if a slot is idle."""
-        return self.prefetch.spare_seconds(self.runner.slots - self.active)
-
     def submit(self, poller: QueuePoller, calls: list[HandlerCall], size: int) -> None:
         """Queue the calls of one claim, whose jobs have `size` bytes together."""
         call_bytes = size / len(calls)

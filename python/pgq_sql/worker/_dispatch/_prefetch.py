@@ -13,8 +13,6 @@ from .._runners._call import HandlerCall
 
 PREFETCH_SECONDS = 0.05
 """Seconds of work to claim ahead of the handlers."""
-MAX_SPARE_SECONDS = 0.01
-"""The longest time for which settlements accumulate while enough calls are waiting."""
 SMOOTHING_SECONDS = 0.2
 """The time constant of the moving averages."""
 
@@ -86,11 +84,6 @@ class Prefetch:
     def room(self) -> float:
         """The number of additional calls that may wait."""
         return self._window - len(self._waiting)
-
-    def spare_seconds(self, idle_slots: int) -> float:
-        """Return how long the next round trip can wait and still leave half of the prefetch."""
-        seconds_of_work = -idle_slots / self._rate if self._rate else 0.0
-        return min(seconds_of_work - PREFETCH_SECONDS / 2, MAX_SPARE_SECONDS)
 
     def wanted(self, idle_slots: int) -> int:
         """Return the number of calls to claim. `idle_slots` is negative while calls are waiting."""
