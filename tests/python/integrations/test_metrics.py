@@ -147,7 +147,8 @@ class TestQueues:
         scrape = registry(QueueMetrics(client))
         assert scraped(scrape)["pgq_up"] == 1
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(client._database.source, "_connect", Connector(f"host={tmp_path}").open)
+            unreachable = Connector(f"host={tmp_path}").open
+            patch.setattr(client._database.source, "_new_connection", unreachable)
             admin.execute(
                 "select pg_terminate_backend(pid, 10000) from pg_stat_activity"
                 " where datname = current_database() and application_name = 'pgq_sql'"
