@@ -1,6 +1,5 @@
 """The code in the README and the manual returns what the pages show, at any reading pace."""
 
-import re
 import signal
 import subprocess
 import sys
@@ -9,48 +8,10 @@ from importlib.metadata import distribution
 import psycopg
 import pytest
 
-from support.servers import ROOT, wait_until
-
-STATEMENT = re.compile(r"(.*?);\n(?:-- ([^\n]*)\n)?", re.DOTALL)
-"""A statement and, in an optional comment on the next line, the row that it returns."""
+from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
+from support.servers import wait_until
 
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
-
-
-def code(page, language):
-    text = (ROOT / page).read_text()
-    blocks = re.findall(rf"^```{language}\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-    assert blocks
-    return "".join(blocks)
-
-
-def set_clock(conn, base, seconds):
-    conn.execute(
-        "create or replace function pgq_sql._now() returns timestamptz language sql"
-        f" return {base} + interval '{seconds:.3f} s'"
-    )
-
-
-def run_sql(conn, page, pause):
-    """Run the page's SQL. Pauses and pg_sleep advance the queue's clock instead of waiting."""
-    (start,) = conn.execute("select now()").fetchone()
-    elapsed = 0
-    for statement, expected in STATEMENT.findall(code(page, "sql")):
-        if sleep := re.fullmatch(r"select pg_sleep\((\d+)\)", statement):
-            elapsed += int(sleep[1])
-            continue
-        elapsed += pause
-        set_clock(conn, f"timestamptz '{start}'", elapsed)
-        result = conn.execute(statement).pgresult
-        if expected:
-            assert result.ntuples == 1, statement
-            row = [result.get_value(0, column).decode() for column in range(result.nfields)]
-            assert " | ".join(row) == expected, statement
-    set_clock(conn, "clock_timestamp()", elapsed)
-
-
-def queue_is_empty(conn):
-    return conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)
 
 
 @PACES
@@ -85,7 +46,7 @@ def test_tutorial(conn, database, monkeypatch, tmp_path, pause):
 
 def test_enqueue_options(conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
-    page = "docs/howto/enqueue-options.md"
+    page = "docs/howto/enqueue.md"
 
     run_sql(conn, page, pause=0)
     exec(code(page, "python"), {})
@@ -96,7 +57,7 @@ def test_enqueue_options(conn, database, monkeypatch):
 
 def test_limits(conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
-    page = "docs/howto/policies.md"
+    page = "docs/howto/rate-limits.md"
 
     run_sql(conn, page, pause=0.001)
     exec(code(page, "python"), {})
@@ -127,7 +88,7 @@ def move_from_pgmq(conn):
     """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
     conn.execute(distribution("pgmq").locate_file("pgmq/sql/pgmq.sql").read_text())
     conn.execute("select pgmq.create('orders')")
-    (create, _), (move, _) = STATEMENT.findall(code("docs/howto/migrate.md", "sql"))
+    (create, _), (move, _) = STATEMENT.findall(code("docs/howto/from-other-queues.md", "sql"))
     conn.execute(create)
     return move
 

@@ -1,4 +1,4 @@
-"""Extracts the applications from docs/howto/web-apps.md and runs them."""
+"""Extracts the applications from docs/howto/fastapi-flask.md and runs them."""
 
 import asyncio
 import importlib
@@ -18,7 +18,7 @@ from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import ROOT, wait_until
 from support.workers import kill
 
-GUIDE = ROOT / "docs" / "howto" / "web-apps.md"
+GUIDE = ROOT / "docs" / "howto" / "fastapi-flask.md"
 BLOCK = re.compile(r"^```python\n# (\S+\.py)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 TABLE = """
 create table orders (

@@ -14,7 +14,9 @@ from pgq_sql.web import create_app
 from support.servers import ROOT
 from support.web import browse_and_pause, checked_page, running
 
-(FASTAPI,) = re.findall(r"```python\n(.*?)```", (ROOT / "docs/howto/web.md").read_text(), re.DOTALL)
+(FASTAPI,) = re.findall(
+    r"```python\n(.*?)```", (ROOT / "docs/howto/dashboard.md").read_text(), re.DOTALL
+)
 UVICORN = (sys.executable, "-m", "uvicorn", "--port=0")
 
 

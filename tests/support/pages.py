@@ -1,0 +1,57 @@
+"""Reads and runs the examples of the manual."""
+
+import re
+
+from support.servers import ROOT
+
+STATEMENT = re.compile(r"(.*?);\n(?:-- ([^\n]*)\n)?", re.DOTALL)
+"""A statement and, in an optional comment on the next line, the row that it returns."""
+
+
+def text_of(page):
+    """Return a page, or for `path#Heading` that section with its subsections."""
+    path, _, heading = page.partition("#")
+    text = (ROOT / path).read_text()
+    if not heading:
+        return text
+    prose = re.sub(r"(?ms)^```.*?^```", lambda block: " " * len(block[0]), text)
+    start = re.search(rf"(?m)^(#+) {re.escape(heading)}$", prose)
+    assert start, f"{path} has no heading {heading!r}"
+    end = re.compile(rf"(?m)^#{{1,{len(start[1])}}} |\Z").search(prose, start.end())
+    return text[start.start() : end.start()]
+
+
+def code(page, language):
+    text = text_of(page)
+    blocks = re.findall(rf"^```{language}\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    assert blocks
+    return "".join(blocks)
+
+
+def set_clock(conn, base, seconds):
+    conn.execute(
+        "create or replace function pgq_sql._now() returns timestamptz language sql"
+        f" return {base} + interval '{seconds:.3f} s'"
+    )
+
+
+def run_sql(conn, page, pause):
+    """Run the page's SQL. Pauses and pg_sleep advance the queue's clock instead of waiting."""
+    (start,) = conn.execute("select now()").fetchone()
+    elapsed = 0
+    for statement, expected in STATEMENT.findall(code(page, "sql")):
+        if sleep := re.fullmatch(r"select pg_sleep\((\d+)\)", statement):
+            elapsed += int(sleep[1])
+            continue
+        elapsed += pause
+        set_clock(conn, f"timestamptz '{start}'", elapsed)
+        result = conn.execute(statement).pgresult
+        if expected:
+            assert result.ntuples == 1, statement
+            row = [result.get_value(0, column).decode() for column in range(result.nfields)]
+            assert " | ".join(row) == expected, statement
+    set_clock(conn, "clock_timestamp()", elapsed)
+
+
+def queue_is_empty(conn):
+    return conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)
