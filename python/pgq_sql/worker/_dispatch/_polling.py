@@ -21,7 +21,13 @@ MAX_CLAIM_SIZE = 1000
 MAX_MUTE = 1.0
 """The longest time, in seconds, that notifications are deferred after repeated empty polls."""
 BUSY_AFTER = 3
-"""The number of consecutive successful polls after which the listener stops watching a queue."""
+"""The number of successful polls after which the listener stops watching a queue."""
+IDLE_AFTER = 2
+"""The number of consecutive empty polls after which that count starts again.
+
+One is too few. A worker with idle slots polls with each settlement, often before the next job of a
+busy queue arrives. The producers would then notify, and so commit one at a time.
+"""
 MAX_WATCHED_MATCHES = 200
 """The number of queues found by patterns that the listener watches. Each needs a server lock."""
 
@@ -118,7 +124,8 @@ class QueuePoller:
         if pause > min(self.max_short_pause, self.poll_interval):
             pause = self.poll_interval
         self._empty_polls += 1
-        self._successful_polls = 0
+        if self._empty_polls >= IDLE_AFTER:
+            self._successful_polls = 0
         self.next_poll, self.early_poll = now + jittered(pause), now + pause / 3
         if self._poll_was_notified:
             # Another worker got the job first, or the channel is being flooded.
