@@ -5,6 +5,7 @@
 """
 
 import gc
+import logging
 import os
 import signal
 import threading
@@ -149,6 +150,22 @@ def no_sweeps():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Sweeper, "start", lambda _: None)
         yield start
+
+
+@pytest.fixture(autouse=True)
+def log_levels():
+    """Restores the levels of the loggers, which a command that runs in this process may set."""
+
+    def loggers():
+        named = logging.root.manager.loggerDict.copy().values()
+        return [one for one in named if isinstance(one, logging.Logger)]
+
+    before = {one: one.level for one in [logging.root, *loggers()]}
+    yield
+    ours = [one for one in loggers() if one.name.partition(".")[0] == "pgq_sql"]
+    for one in [logging.root, *ours]:
+        if one.level != (level := before.get(one, logging.NOTSET)):
+            one.setLevel(level)
 
 
 @pytest.fixture
