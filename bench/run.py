@@ -43,6 +43,18 @@ def environment(server: Server, rounds: int) -> str:
     )
 
 
+def cpu_ticks() -> tuple[int, int]:
+    """Return the machine's steal time and total CPU time since its start."""
+    ticks = [int(each) for each in Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[-1], sum(ticks)
+
+
+def steal_since(before: tuple[int, int]) -> int:
+    """Return the percentage of steal time since `cpu_ticks` returned `before`."""
+    stolen, total = cpu_ticks()
+    return round(100 * (stolen - before[0]) / max(total - before[1], 1))
+
+
 def main() -> int:
     """Run the selected scenarios and return the number that failed."""
     names = [scenario.name for scenario in SCENARIOS]
@@ -71,11 +83,11 @@ def main() -> int:
         about = environment(server, repeat)
         print(about, tables.OUTPUT_HEADER, sep="\n")
         for scenario in (each for each in SCENARIOS if each.name in chosen):
-            start = time.monotonic()
+            start, ticks = time.monotonic(), cpu_ticks()
             try:
                 rounds = [scenario.measure(server, scale) for _ in range(repeat)]
                 rounds = [{name: round(each[name], 3) for name in sorted(each)} for each in rounds]
-                result = results.Result(environment=about, rounds=rounds)
+                result = results.Result(environment=about, rounds=rounds, steal=steal_since(ticks))
                 lines = list(map(tables.output_line, results.comparisons({scenario.name: result})))
             except Exception:
                 failed.append(scenario.name)
@@ -83,7 +95,8 @@ def main() -> int:
                 continue
             results.save(root, scenario.name, result)
             print(*lines, sep="\n", flush=True)
-            print(f"{scenario.name} took {time.monotonic() - start:.0f} s", file=sys.stderr)
+            took = f"{time.monotonic() - start:.0f} s, with {result['steal']}% steal time"
+            print(f"{scenario.name} took {took}", file=sys.stderr)
     page.write(root)
     print(f"updated {root / 'docs/performance.md'}")
     print(f"the run took {(time.monotonic() - run_start) / 60:.1f} minutes")

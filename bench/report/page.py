@@ -74,10 +74,18 @@ def _machines(results: dict[str, Result]) -> str:
         if name in shown:
             scenarios[result["environment"]].append(name)
     paragraphs = (
-        f"{', '.join(names)}: {text}" if len(scenarios) > 1 else text
+        (f"{', '.join(names)}: " if len(scenarios) > 1 else "")
+        + text
+        + _steal([results[name] for name in names])
         for text, names in scenarios.items()
     )
     return "\n\n".join(textwrap.fill(each, 120, break_on_hyphens=False) for each in paragraphs)
+
+
+def _steal(results: list[Result]) -> str:
+    if not any(shares := [each["steal"] for each in results if "steal" in each]):
+        return ""
+    return f" Steal time by scenario: {min(shares)}% to {max(shares)}%."
 
 
 if __name__ == "__main__":

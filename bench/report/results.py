@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 from bench.harness.scenario import Round, Row, Scenario
 from bench.scenarios import SCENARIOS
@@ -19,6 +19,8 @@ class Result(TypedDict):
 
     environment: str
     rounds: list[Round]
+    steal: NotRequired[int]
+    """The percentage of the CPUs' time that a hypervisor withheld during the scenario."""
 
 
 @dataclass(frozen=True)

@@ -3,22 +3,13 @@
 * `task-enqueue`: one producer for each library; they take turns to enqueue 50 jobs singly.
 * `task-worker`: one worker process finishes a backlog of no-op jobs, sized for a few seconds. The
   time runs from the first handler call to the last ack.
-* `task-latency`: four producers offer 1,000 jobs/s for 4 s to two workers with 16 slots each, and
+* `task-latency`: 16 producers offer 1,000 jobs/s for 4 s to two workers with 16 slots each, and
   a handler sleeps for 20 ms. Latency runs from the intended time of the enqueue to the start of the
   handler. CPU time includes the producers, the workers and PostgreSQL or Redis. The producers pause
   while 300 jobs wait, so an overloaded library achieves a lower rate, and its latency would keep
   growing in a longer run.
 
-All libraries ack after the handler. Redis has its default settings: periodic snapshots and no
-append-only file, so a crash loses the latest jobs.
-
-| Library | Syncs to disk | Keeps of a done job | Settings |
-|---|---|---|---|
-| pgq_sql | Yes | Nothing | `Worker` with defaults |
-| procrastinate | Yes | Its row and events | Async task, concurrency 8 |
-| Celery | No | Nothing | `acks_late`, prefetch multiplier 128, pool `solo` (20 ms: `threads`) |
-| Dramatiq | No | Nothing | 1 thread, prefetch 1,000 (20 ms: 128) |
-| django-tasks-db | Yes | Its row | Persistent connections, 250 ms polls, one process per slot |
+docs/performance.md lists each library's settings, which its module in harness/task_apps applies.
 """
 
 from __future__ import annotations

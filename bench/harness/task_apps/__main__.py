@@ -15,7 +15,7 @@ from typing import Protocol, cast
 
 from bench.harness.task_apps.job import STARTS
 
-PRODUCERS = 4
+PRODUCERS = 16
 """Processes that share an offered load, so that one call's duration does not limit the rate."""
 MAX_WAITING = 300
 """A producer pauses while the job this many places before its next one has not started."""
