@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import re
 import sys
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 import psycopg
 from psycopg import Connection
 
+from function_comment import Comment, CommentError, parse
 from pgq_sql._db._launcher import Cluster
 from pgq_sql._schema._install import migrate
 
@@ -23,11 +26,73 @@ HEAD = """\
 <!-- Written by tools/build_reference.py: edit the COMMENTs in sql/, then `make reference`. -->
 # SQL reference
 
-Call functions by their qualified names, with named arguments. `null` for an option means its
-default.
-Errors have the SQLSTATEs of [the error table](errors.md).
+This page describes the [functions](#functions), [row types](#row-types) and [views](#views) of the
+schema. In psql, `\\df+ pgq_sql.ack` shows the same text for one function.
 
+Call functions by their qualified names, with named arguments. `null` for an option means its
+default. Errors have the SQLSTATEs of [the error table](errors.md). A role may call a function if it
+has one of the listed [capabilities](../howto/install.md#access).
+
+## Functions by task
+
+{index}
+## Sample data
+
+The examples assume a new installation with this data: in the queue `emails`, job 1 is running with
+token 1, job 2 is ready, job 3 is dead and job 4 is done.
+
+```sql
+{sample}```
+
+Each example is independent of the others, so run it between `begin` and `rollback`. A comment after
+a statement shows the row that it returns.
+
+## Functions
 """
+
+SAMPLE = """\
+select pgq_sql.create_queue('emails', keep_done => '1 day');
+select pgq_sql.enqueue('emails', '{"to": "ada@example.com"}');
+select pgq_sql.enqueue('emails', '{"to": "bob@example.com"}', delay => '1 hour');
+select pgq_sql.enqueue('emails', '{"to": "cy@example.com"}');
+select pgq_sql.enqueue('emails', '{"to": "dee@example.com"}');
+select pgq_sql.claim('emails', 'worker-1', n => 3, visibility_timeout => '1 hour');
+select pgq_sql.promote(job_id => 2);
+select pgq_sql.dead_letter(job_id => 3, token => 1, error => 'mailbox is full');
+select pgq_sql.ack(job_id => 4, token => 1, result => '{"sent": true}');
+"""
+
+TASKS = {
+    "Enqueue jobs": "enqueue enqueue_many enqueue_tree enqueue_outbox deliver_outbox",
+    "Claim jobs": "claim claim_group pop settle_and_claim",
+    "Hold a lease": "heartbeat heartbeat_many require_lease",
+    "Settle jobs": """ack ack_many ack_and_keep retry retry_many release release_many dead_letter
+        dead_letter_many""",
+    "Wait for jobs": "claim_delay_ms next_run_at poll_queues wait_begin wait_end",
+    "Save steps and send signals": "save_step wait_for signal signal_by_external_id get_steps",
+    "Publish to topics": "publish subscribe unsubscribe test_routing",
+    "Schedule recurring jobs": """schedule declare_schedules unschedule pause_schedule
+        resume_schedule run_schedule next_runs""",
+    "Manage queues": """create_queue alter_queue pause_queue resume_queue purge_queue drop_queue
+        retry_window""",
+    "Manage groups": """set_group_limits pause_group resume_group blocked_groups unblock_group
+        unlimited""",
+    "Manage trees": """child_results child_counts job_links pause_children resume_children
+        cancel_tree""",
+    "Read one job": """get_job get_job_by_external_id get_result get_progress get_job_errors
+        get_started_at get_keep_dead get_external_ids explain_job""",
+    "List and count jobs": """list_jobs find_jobs count_jobs count_matching count_matching_by_error
+        count_dead_by_error count_dead_letters""",
+    "Change jobs": """cancel reschedule promote reprioritize suspend resume dead_letter_job
+        release_dedup_key change_jobs""",
+    "Handle dead and done jobs": "redrive redrive_queue discard_dead restore_job discard_done",
+    "Monitor": "doctor queue_stats queue_series list_workers report_worker",
+    "Run maintenance": "sweep sweep_queue reserve_sweep raise_epoch",
+    "Export and import": "export_jobs import_jobs",
+    "Manage the installation": """grant_access revoke_access set_storage schema_version
+        min_client_version""",
+    "Manage shards": "set_shard shard_number job_moved_to set_remote_subscriptions",
+}
 
 FUNCTIONS = """
 select p.proname, pg_get_function_arguments(p.oid), pg_get_function_result(p.oid),
@@ -54,17 +119,44 @@ order by c.relname
 """
 
 
+@dataclass(frozen=True)
+class Function:
+    """A public function, as the catalog describes it."""
+
+    name: str
+    arguments: dict[str, tuple[str, str]]
+    """The type and default of each input argument. A required one has an empty default."""
+    returns: str
+    comment: Comment
+    capabilities: str
+
+
+def functions(conn: Connection[tuple[object, ...]]) -> list[Function]:
+    """Return the public functions. Raises CommentError if a comment is invalid."""
+    found = []
+    for name, signature, result, text, capabilities in conn.execute(FUNCTIONS):
+        arguments, outputs = {}, []
+        for part in map(_plain, _split(str(signature))):
+            declared, _, default = part.partition(" default ")
+            argument, kind = re.sub("^(IN)?OUT ", "", declared).split(" ", 1)
+            if part.startswith(("OUT ", "INOUT ")):
+                outputs.append(f"{argument} {kind}")
+            if not part.startswith("OUT "):
+                arguments[argument] = kind, default
+        returns = f"({', '.join(outputs)})" if outputs else _plain(str(result))
+        if "\n" in str(text):
+            comment = parse(str(name), list(arguments), str(text))
+        else:  # OLD FORMAT
+            comment = Comment([str(text)], dict.fromkeys(arguments, ""), {}, "", "")
+        found.append(Function(str(name), arguments, returns, comment, str(capabilities)))
+    return found
+
+
 def render(conn: Connection[tuple[object, ...]]) -> str:
     """Return the text of the page."""
-    parts = [HEAD, "## Functions\n"]
-    for name, arguments, result, comment, capability in conn.execute(FUNCTIONS):
-        given = _split(str(arguments))
-        outputs = [part.removeprefix("OUT ") for part in given if part.startswith("OUT ")]
-        taken = [part for part in given if not part.startswith("OUT ")]
-        returns = f"({', '.join(outputs)})" if outputs else str(result)
-        call = f"{name}({_lines(taken)})\nreturns {returns}"
-        parts.append(f"\n### {name}\n\n{comment}\n\n```sql\n{_plain(call)}\n```\n")
-        parts.append(f"\nMay call it: {capability}.\n")
+    public = functions(conn)
+    parts = [HEAD.format(index=_index({each.name for each in public}), sample=SAMPLE)]
+    parts += map(_entry, public)
     parts.append("\n## Row types\n")
     parts += _relations(conn, "c")
     parts.append("\n## Views\n")
@@ -72,19 +164,58 @@ def render(conn: Connection[tuple[object, ...]]) -> str:
     return "".join(parts)
 
 
+def _index(public: set[str]) -> str:
+    if different := public ^ {name for names in TASKS.values() for name in names.split()}:
+        raise CommentError(
+            "TASKS in tools/build_reference.py must list exactly the public functions;"
+            f" add or remove {', '.join(sorted(different))}"
+        )
+    rows = [
+        (task, ", ".join(f"[{name}](#{name})" for name in names.split()))
+        for task, names in TASKS.items()
+    ]
+    return _table(("Task", "Functions"), rows)
+
+
+def _entry(function: Function) -> str:
+    comment = function.comment
+    blocks = [f"### {function.name}", *comment.paragraphs]
+    arguments = [
+        (f"`{name}`", kind, f"`{default}`" if default else "required", comment.arguments[name])
+        for name, (kind, default) in function.arguments.items()
+    ]
+    if arguments:
+        blocks.append(_table(("Argument", "Type", "Default", "Description"), arguments))
+    if options := [(f"`{key}`", text) for key, text in comment.options.items()]:
+        blocks.append(_table(("Key of `options`", "Description"), options))
+    facts = (
+        f"Returns: `{function.returns}`",
+        comment.errors,
+        f"Capabilities: {function.capabilities}",
+    )
+    blocks.append("\n".join(f"* {' '.join(fact.split())}" for fact in facts if fact))
+    if comment.example:  # OLD FORMAT
+        blocks.append(f"```sql\n{comment.example}\n```")
+    return "".join(f"\n{block.rstrip()}\n" for block in blocks)
+
+
+def _table(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [
+        "| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |\n"
+        for row in (titles, *rows)
+    ]
+    return "".join([lines[0], "|---" * len(titles) + "|\n", *lines[1:]])
+
+
 def _relations(conn: Connection[tuple[object, ...]], kind: str) -> list[str]:
     parts = []
     for name, comment, capability, columns in conn.execute(RELATIONS, [[kind]]):
         assert isinstance(columns, list)
-        rows = "".join(f"| {c} | {_plain(t)} | {d} |\n" for c, t, d in columns)
+        rows = [(column, _plain(type_name), text) for column, type_name, text in columns]
         allowed = f" Capability: {capability}." if capability else ""
         parts.append(f"\n### {name}\n\n{comment}{allowed}\n\n")
-        parts.append(f"| column | type | meaning |\n|---|---|---|\n{rows}")
+        parts.append(_table(("Column", "Type", "Description"), rows))
     return parts
-
-
-def _lines(parts: list[str]) -> str:
-    return ",".join(f"\n  {part}" for part in parts) + "\n" if parts else ""
 
 
 def _split(text: str) -> list[str]:
@@ -112,7 +243,11 @@ def main(arguments: list[str]) -> int:
     """Write the page, or with --check fail if it is out of date."""
     with Cluster() as cluster, psycopg.connect(cluster.uri) as conn:
         migrate(cluster.uri)
-        page = render(conn)
+        try:
+            page = render(conn)
+        except CommentError as error:
+            print(error, file=sys.stderr)
+            return 1
     if "--check" in arguments:
         if not PAGE.exists() or PAGE.read_text() != page:
             print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")

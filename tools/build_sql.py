@@ -121,6 +121,7 @@ def _expand(folder: Path, entry: str) -> list[str]:
     if not entry.endswith("/"):
         return [entry]
     texts = {path.stem: path.read_text("utf-8") for path in sorted((folder / entry).glob("*.sql"))}
+    texts = {name: text.partition("$comment$")[0] for name, text in texts.items()}  # no examples
     calls = {
         name: [other for other in texts if other != name and re.search(rf"\b{other}\(", text)]
         if "\nlanguage sql\n" in text

@@ -35,6 +35,16 @@ def set_clock(conn, base, seconds):
     )
 
 
+def run_statement(conn, statement, expected):
+    """Run a statement, and compare its only row with `expected` unless that is empty."""
+    result = conn.execute(statement).pgresult
+    if expected:
+        assert result.ntuples == 1, f"{statement}: returned {result.ntuples} rows"
+        values = (result.get_value(0, column) for column in range(result.nfields))
+        row = " | ".join("null" if value is None else value.decode() for value in values)
+        assert row == expected, f"{statement}: returned {row}"
+
+
 def run_sql(conn, page, pause):
     """Run the page's SQL. Pauses and pg_sleep advance the queue's clock instead of waiting."""
     (start,) = conn.execute("select now()").fetchone()
@@ -45,11 +55,7 @@ def run_sql(conn, page, pause):
             continue
         elapsed += pause
         set_clock(conn, f"timestamptz '{start}'", elapsed)
-        result = conn.execute(statement).pgresult
-        if expected:
-            assert result.ntuples == 1, statement
-            row = [result.get_value(0, column).decode() for column in range(result.nfields)]
-            assert " | ".join(row) == expected, statement
+        run_statement(conn, statement, expected)
     set_clock(conn, "clock_timestamp()", elapsed)
 
 

@@ -137,7 +137,7 @@ class Level:
 
 def masked(text: str) -> str:
     """Blanks out comments and turns each string literal into one word, preserving offsets."""
-    literals = re.compile(r"--[^\n]*|'(?:[^']|'')*'")
+    literals = re.compile(r"--[^\n]*|'(?:[^']|'')*'|\$comment\$(?s:.*?)\$comment\$")
     return literals.sub(
         lambda found: re.sub(r"[^\n]", " " if found[0][0] == "-" else "_", found[0]), text
     )

@@ -28,6 +28,9 @@ VIEWS = sorted((SQL / "views").glob("*.sql"))
 
 MOST_COLUMNS = 100
 
+PROSE = "$comment$"
+"""Quotes the comment of a public function, which ends its file."""
+
 ATTRIBUTES = {
     "language": r"\blanguage (plpgsql|sql)\b",
     "volatility": r"\b(volatile|stable|immutable)\b",
@@ -39,6 +42,7 @@ ATTRIBUTES = {
 def layout_problems(text: str) -> Iterator[str]:
     """Yield problems of any source file: width, white space, letter case, a fixed schema name."""
     lines = text.split("\n")
+    code_lines = text.partition(PROSE)[0].count("\n") + 1
     if lines[-1] or text.endswith("\n\n"):
         yield "does not end with one newline"
     for number, line in enumerate(lines, 1):
@@ -46,7 +50,7 @@ def layout_problems(text: str) -> Iterator[str]:
             yield f"line {number}: {len(line)} columns"
         if line != line.rstrip() or "\t" in line:
             yield f"line {number}: a tab or trailing space"
-        if re.search(r"\s(and|or)$", line) and "--" not in line:
+        if re.search(r"\s(and|or)$", line) and "--" not in line and number <= code_lines:
             yield f"line {number}: and/or ends the line instead of leading the next"
     for kind, word in deep_tokens(text):
         if kind == "string" and word.startswith("'") and "\\" in word:
@@ -66,7 +70,7 @@ def layout_problems(text: str) -> Iterator[str]:
 def deep_tokens(text: str) -> Iterator[tuple[str, str]]:
     """The tokens of a source, those in function bodies included."""
     for kind, token in tokens(text):
-        if kind == "string" and token.startswith("$"):
+        if kind == "string" and token.startswith("$") and not token.startswith(PROSE):
             tag = token[: token.index("$", 1) + 1]
             yield from deep_tokens(token[len(tag) : -len(tag)])
         else:
@@ -216,7 +220,16 @@ begin
 end
 $$;
 
-comment on function greet is 'Says good day.';
+comment on function greet is $comment$
+Says good day to a person or
+a PostgreSQL server.
+
+Arguments:
+  name: The person's name.
+
+Example:
+  select pgq_sql.greet('Ada');
+$comment$;
 """
 
 
@@ -235,7 +248,7 @@ def test_a_good_file_passes() -> None:
         ("begin", "begin ", "trailing space"),
         ("|| name;", "and\n    true;", "ends the line"),
         ("'Good day, ' ||", "pgq_sql.hello() ||", "names the schema"),
-        ("day.';\n", "day.';", "one newline"),
+        ("$comment$;\n", "$comment$;", "one newline"),
         ("'Good day, '", r"'\w'", "a backslash in a plain string"),
     ],
 )
