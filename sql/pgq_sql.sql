@@ -2017,9 +2017,15 @@ immutable
 security definer
 return 1000000000;
 
-comment on function unlimited is
-  'Returns 1000000000, which stands for no limit in group_limit, group_rate_limit and the '
-  'rate_limit of set_group_limits.';
+comment on function unlimited is $comment$
+Returns 1000000000, which stands for no limit on a group.
+
+Pass it as `group_limit`, `group_rate_limit`, or the `rate_limit` of `set_group_limits`.
+
+Example:
+  select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
+  -- t
+$comment$;
 
 -- _fixed_interval_or_inf: applies _fixed_interval unless the duration is infinite.
 --
@@ -11851,11 +11857,27 @@ begin
 end
 $$;
 
-comment on function deliver_outbox is
-  'Enqueues jobs from an outbox atomically. payloads are the payloads of outbox jobs whose header '
-  '"queue" names this queue. The queue keeps a receipt of each for at least dedup_for (default 1 '
-  'day), and skips a payload that has one. Returns the number of payloads that were not skipped. '
-  'Errors: as enqueue.';
+comment on function deliver_outbox is $comment$
+Enqueues jobs from an outbox atomically.
+
+The queue keeps a receipt for each payload, and skips a payload that already has one. Returns the
+number of payloads that were not skipped.
+
+Arguments:
+  queue: The name of the queue that receives the jobs.
+  payloads: The payloads of outbox jobs whose header `queue` names this queue.
+  dedup_for: The minimum time for which the receipts are kept. It must be positive. Null means
+    1 day.
+
+Errors: as `enqueue`.
+
+Example:
+  select pgq_sql.create_queue('outbox');
+  select pgq_sql.enqueue_outbox(outbox => 'outbox', queue => 'emails');
+  select pgq_sql.deliver_outbox(queue => 'emails', payloads => array_agg(payload))
+  from pgq_sql.claim('outbox', 'forwarder', n => 100);
+  -- 1
+$comment$;
 
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
@@ -12003,30 +12025,76 @@ begin
 end
 $$;
 
-comment on function enqueue is
-  'Adds one job to a queue in the caller''s transaction. Returns job_id and an outcome: inserted, '
-  'existing or replaced. payload is any JSON value. priority is -32768 to 32767; higher runs '
-  'first. The job is due after delay, otherwise at run_at, otherwise now; a past run_at means now. '
-  'expires_in counts from the run time. Intervals are 0 to 9007199254740 ms. A null option uses '
-  'the queue''s setting. If a live job of the queue holds dedup_key (1 to 1000 bytes), dedup_mode '
-  'decides: ignore (the default) keeps that job, and replace overwrites it. A running job, or one '
-  'whose expired lease has not been swept, is not replaced: the new job is inserted and takes over '
-  'the key. With dedup_for, the key is held for that interval instead of for the life of the job. '
-  'debounce replaces the job and runs it dedup_for after the last call, or at most dedup_max_wait '
-  'after the first. Jobs with the same group_key (1 to 1000 bytes) run in order, group_limit at a '
-  'time. parent_id names a live job that runs after its children have ended; a running job may add '
-  'children and then runs again after them. depends_on lists live jobs that must finish first. '
-  'on_dead (run, cancel or hold) applies to this job if a child or dependency dies or is '
-  'cancelled; the default is run for children and cancel for dependencies. The option external_id '
-  '(1 to 1000 bytes) names the job within its queue while the job is stored; a call that repeats '
-  'it returns existing. The options suspended, attempt, last_error and child_results set the '
-  'initial state. With the option dedup_aligned, the key is held until the next multiple of '
-  'dedup_for, counted from the Unix epoch plus dedup_offset. options may also have '
-  'keep_done, as in {"keep_done": "1 hour"}, which overrides the queue''s retention; a '
-  'replacement does not shorten it. The option keep_dead replaces the queue''s keep_dead for this '
-  'job. Errors: JQ001, JQ003 '
-  '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
-  'if a concurrent transaction took the key.';
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`.
+* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
+  not been swept. In those cases the new job is inserted and takes over the key.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter is applied.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them.
+  depends_on: Up to 1000 live jobs that must finish first.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `run` for children and `cancel` for dependencies.
+  headers: A JSON object of up to `max_payload` bytes.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;
 
 -- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
@@ -12200,13 +12268,52 @@ begin
 end
 $$;
 
-comment on function enqueue_many is
-  'Adds a batch of jobs to a queue atomically, in the caller''s transaction. Each array has one '
-  'element per payload, and a null element means the default. depends_on and the scalar options '
-  'apply to every job. The option items is an array with an object or null per payload, which '
-  'overrides max_attempts, parent_id, dedup_mode, dedup_for, dedup_max_wait and any key of options '
-  'for that job. Returns one row per payload in input order: ordinal (from 1), job_id, and '
-  'outcome as in enqueue. Errors: as enqueue; DETAIL names the item.';
+comment on function enqueue_many is $comment$
+Adds a batch of jobs to a queue atomically, in the caller's transaction.
+
+Returns one row per payload in input order, with `ordinal` counted from 1 and `outcome` as in
+`enqueue`. The arguments have the ranges and meanings of those of `enqueue`. Each array except
+`depends_on` has one element per payload, and a null element selects the default. `depends_on` and
+the other arguments apply to every job.
+
+Arguments:
+  queue: The name of the queue.
+  payloads: The payload of each job. Neither the array nor an element may be SQL null.
+  priorities: The priority of each job.
+  delays: How long from now each job is due.
+  run_ats: When each job is due, if it has no delay.
+  headers: The headers of each job.
+  max_attempts: How many times each job may run.
+  visibility_timeout: The length of the leases.
+  expires_in: How long after its run time each job expires.
+  retry_backoff: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay.
+  retry_jitter: The range of a random factor for each retry delay.
+  group_keys: The group key of each job.
+  dedup_keys: The dedup key of each job.
+  dedup_mode: `ignore`, `replace` or `debounce`.
+  dedup_for: How long the dedup keys are held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  parent_id: The parent of all the jobs.
+  depends_on: The jobs that must finish before any of these runs.
+  on_dead: `run`, `cancel` or `hold`.
+  options: The options of `enqueue` except `external_id`, and the key below.
+
+Options:
+  items: An array with an object or null for each payload. The object overrides `max_attempts`,
+    `parent_id`, `dedup_mode`, `dedup_for`, `dedup_max_wait` or any option of `enqueue` for that
+    job. It may have an `external_id`.
+
+Errors: as `enqueue`; DETAIL names the item.
+
+Example:
+  select * from pgq_sql.enqueue_many(
+    queue => 'emails',
+    payloads => array['{"to": "eve@example.com"}', '{"to": "fay@example.com"}']::jsonb[],
+    priorities => array[10, 0]);
+$comment$;
 
 -- enqueue_outbox: stores a job for a queue of another installation in a local queue.
 --
@@ -12260,12 +12367,28 @@ begin
 end
 $$;
 
-comment on function enqueue_outbox is
-  'Stores a job for a queue on another server in the local queue outbox, in the caller''s '
-  'transaction, and returns its id in the outbox. A forwarder passes it to deliver_outbox. options '
-  'has the options of enqueue and its other arguments, except parent_id, depends_on and on_dead, '
-  'as in {"priority": 5, "delay": "1 hour"}. Errors: JQ001 (no such outbox), JQ004 (the outbox has '
-  'a policy), JQ005, JQ007, 22023.';
+comment on function enqueue_outbox is $comment$
+Stores a job for a queue on another server in a local queue, in the caller's transaction.
+
+Returns the id of the job in the outbox. A forwarder claims that job and passes its payload to
+`deliver_outbox` on the other server.
+
+Arguments:
+  outbox: The name of the local queue, which must have the policy `standard`.
+  queue: The name of the queue on the other server.
+  payload: The payload of the job, as in `enqueue`.
+  headers: The headers of the job, as in `enqueue`.
+  options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
+    `depends_on` and `on_dead`. A `delay` counts from this call.
+
+Errors: JQ001 (no such outbox), JQ004 (the outbox has a policy), JQ005, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('outbox');
+  select pgq_sql.enqueue_outbox(
+    outbox => 'outbox', queue => 'invoices', payload => '{"order": 7}',
+    options => '{"priority": 5, "delay": "1 hour"}');
+$comment$;
 
 -- enqueue_tree: adds a tree of jobs atomically. Each job waits for its children.
 --
@@ -12337,13 +12460,28 @@ when others then
 end
 $$;
 
-comment on function enqueue_tree is
-  'Adds a tree of jobs atomically. tree is a JSON object whose keys are the arguments of enqueue, '
-  'plus `children`, an array of such objects. A child without a queue uses its parent''s. A parent '
-  'runs after its children have ended; see child_results. Rejects a tree with more than max_jobs '
-  'jobs or more than max_depth levels below the root. Returns one row per job, parents first: '
-  'ordinal (from 1), job_id, parent_id, and outcome as in enqueue. Errors: as enqueue; DETAIL '
-  'names the node.';
+comment on function enqueue_tree is $comment$
+Adds a tree of jobs atomically.
+
+A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
+one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
+outcome of a node is `existing`, its descendants are skipped.
+
+Arguments:
+  tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
+    objects. A child without a `queue` uses its parent's. Only the root may have a `parent_id`.
+  max_jobs: A tree with more jobs is rejected. It must not be null or negative.
+  max_depth: A tree with more levels below the root is rejected. It must not be null or negative.
+
+Errors: as `enqueue`; DETAIL names the node.
+
+Example:
+  select * from pgq_sql.enqueue_tree(tree => '{
+    "queue": "emails",
+    "payload": {"report": "campaign"},
+    "children": [{"payload": {"to": "eve@example.com"}}, {"payload": {"to": "fay@example.com"}}]
+  }');
+$comment$;
 
 -- _backoff: returns the retry delay after a failed attempt.
 --
@@ -12782,10 +12920,27 @@ begin
 end
 $$;
 
-comment on function ack is
-  'Completes a job. result is any JSON value; it is stored if the queue keeps history or the job '
-  'has a parent. Returns ''acked'', ''lost'' (the lease has expired or the job was claimed again; '
-  'nothing changes) or ''gone'' (the job is no longer live). Errors: 22023, JQ007.';
+comment on function ack is $comment$
+Completes a job.
+
+Returns one of these outcomes. A stale lease is not an error, so check the result.
+
+* `acked`: the job is complete.
+* `lost`: the lease has expired or the job was claimed again. Nothing changes.
+* `gone`: the job is no longer live.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
+    in history or has a parent.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.ack(job_id => 1, token => 1, result => '{"sent": true}');
+  -- acked
+$comment$;
 
 -- ack_and_keep: completes a job and chooses how long its history is kept.
 --
@@ -12809,10 +12964,24 @@ begin
 end
 $$;
 
-comment on function ack_and_keep is
-  'Completes a job as ack does, and keeps it in done_jobs for keep_done, regardless of the setting '
-  'of the job or its queue. Zero deletes the job without history, and null uses that setting. '
-  'Returns the outcome as in ack. Errors: 22023, JQ007.';
+comment on function ack_and_keep is $comment$
+Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
+
+Returns the outcome as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
+    deletes the job without history, and null uses that setting.
+  result: Any JSON value, as in `ack`.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.ack_and_keep(job_id => 1, token => 1, keep_done => '30 days');
+  -- acked
+$comment$;
 
 -- ack_many: completes several jobs and returns an outcome for each.
 --
@@ -12959,11 +13128,24 @@ begin
 end
 $$;
 
-comment on function ack_many is
-  'Completes several jobs. results has one element per job. Returns one row per item in input '
-  'order, with ordinal counted from 1 and outcome as in ack. If a result exceeds max_payload, the '
-  'outcome is ''result too large'' and that job is not completed. A stale or rejected item does '
-  'not affect the others. Errors: 22023.';
+comment on function ack_many is $comment$
+Completes several jobs.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in `ack`. A
+stale or rejected item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  results: The result of each job. If one exceeds the queue's `max_payload`, its outcome is
+    `result too large` and that job is not completed.
+
+Errors: 22023.
+
+Example:
+  select array_agg(outcome) from pgq_sql.ack_many(job_ids => '{1,4}', tokens => '{1,1}');
+  -- {acked,gone}
+$comment$;
 
 -- child_results: returns the outcomes of a job's children.
 --
@@ -12995,10 +13177,24 @@ begin
 end
 $$;
 
-comment on function child_results is
-  'Returns one row per child of a job, in id order. outcome is acked, dead or cancelled, or null '
-  'while the child is live. result comes from its ack, and error is set if it died. Returns no '
-  'rows if the job has no children or has ended. Errors: 22023.';
+comment on function child_results is $comment$
+Returns the outcomes of a job's children, one row per child in id order.
+
+`outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
+the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
+has ended. The rows of a dead parent are kept for a redrive.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.ack(job_id, token, result => '42') from pgq_sql.claim('emails', 'worker-2');
+  select outcome, result from pgq_sql.child_results(job_id => 2);
+  -- acked | 42
+$comment$;
 
 -- dead_letter: fails a job permanently, regardless of its remaining attempts.
 --
@@ -13016,10 +13212,23 @@ begin
 end
 $$;
 
-comment on function dead_letter is
-  'Fails a job permanently. The job moves to dead_jobs, or to its queue''s dead-letter queue, with '
-  'reason ''failed'' and the first 8192 characters of error. Returns ''dead'', or ''lost'' or '
-  '''gone'' as in ack. Errors: 22023.';
+comment on function dead_letter is $comment$
+Fails a job permanently, regardless of its remaining attempts.
+
+The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
+`dead`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter(job_id => 1, token => 1, error => 'no such address');
+  -- dead
+$comment$;
 
 -- dead_letter_many: fails several jobs permanently and returns an outcome for each.
 --
@@ -13083,10 +13292,24 @@ begin
 end
 $$;
 
-comment on function dead_letter_many is
-  'Fails several jobs permanently. errors has one element per job; null means ''failed''. Returns '
-  'one row per item in input order, with ordinal counted from 1 and outcome as in dead_letter. A '
-  'stale item does not affect the others. Errors: 22023.';
+comment on function dead_letter_many is $comment$
+Fails several jobs permanently.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in
+`dead_letter`. A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  errors: The error text of each job. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.dead_letter_many(
+    job_ids => '{1}', tokens => '{1}', errors => array['no such address']);
+  -- 1 | 1 | dead
+$comment$;
 
 -- heartbeat: renews a lease and optionally records progress.
 --
@@ -13120,13 +13343,27 @@ begin
 end
 $$;
 
-comment on function heartbeat is
-  'Sets the end of a lease to the current time plus extend (default: the job''s visibility '
-  'timeout), even if that shortens it, but at most to max_run_time after the claim. '
-  'An expired lease cannot be renewed. progress is any JSON '
-  'value of up to 65536 bytes, shown by get_job; null keeps the previous value. Returns outcome '
-  '(''extended'', or ''lost'' or ''gone'' as in ack), lease_until (null unless extended) and '
-  'observed_at, the database time. Errors: 22023, JQ007.';
+comment on function heartbeat is $comment$
+Renews a lease, and optionally records the job's progress.
+
+`outcome` is `extended`, or `lost` or `gone` as in `ack`. An expired lease cannot be renewed.
+`lease_until` is null unless the lease was extended, and `observed_at` is the database time.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
+    the job's visibility timeout. The lease ends at most `max_run_time` after the claim.
+  progress: Any JSON value of up to 65536 bytes, which `get_job` shows. Null keeps the previous
+    value.
+
+Errors: 22023, JQ007.
+
+Example:
+  select outcome, lease_until - observed_at from pgq_sql.heartbeat(
+    job_id => 1, token => 1, extend => '5 minutes', progress => '{"percent": 40}');
+  -- extended | 00:05:00
+$comment$;
 
 -- heartbeat_many: renews several leases and returns an outcome for each.
 --
@@ -13222,11 +13459,25 @@ begin
 end
 $$;
 
-comment on function heartbeat_many is
-  'Renews several leases. extends and progresses have one element per job, with null as in '
-  'heartbeat. Returns one row per item in input order, with ordinal counted from 1 and the columns '
-  'of heartbeat. If progress exceeds 65536 bytes, the outcome is ''progress too large'' and that '
-  'lease is not renewed. A stale or rejected item does not affect the others. Errors: 22023.';
+comment on function heartbeat_many is $comment$
+Renews several leases.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and the columns of
+`heartbeat`. A stale or rejected item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  extends: How long from now each lease ends. Null selects the job's visibility timeout.
+  progresses: The progress of each job. Null keeps the previous value. If one exceeds 65536 bytes,
+    its outcome is `progress too large` and that lease is not renewed.
+
+Errors: 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.heartbeat_many(job_ids => '{1}', tokens => '{1}');
+  -- 1 | extended
+$comment$;
 
 -- release: returns a job to its queue without using an attempt.
 --
@@ -13244,10 +13495,22 @@ begin
 end
 $$;
 
-comment on function release is
-  'Puts a job back in its queue without using an attempt, to run at once or after delay. Use it at '
-  'shutdown or to snooze a job. Returns ''released'', or ''lost'' or ''gone'' as in ack. Errors: '
-  '22023.';
+comment on function release is $comment$
+Puts a job back in its queue without using an attempt.
+
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  delay: How long from now the job is due. Null means at once.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.release(job_id => 1, token => 1, delay => '10 minutes');
+  -- released
+$comment$;
 
 -- release_many: releases several jobs and returns an outcome for each.
 --
@@ -13317,10 +13580,23 @@ begin
 end
 $$;
 
-comment on function release_many is
-  'Puts several jobs back in their queues without using an attempt. delays has one element per '
-  'job; null means no delay. Returns one row per item in input order, with ordinal counted from 1 '
-  'and outcome as in release. A stale item does not affect the others. Errors: 22023.';
+comment on function release_many is $comment$
+Puts several jobs back in their queues without using an attempt.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in
+`release`. A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  delays: How long from now each job is due. Null means at once.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.release_many(job_ids => '{1}', tokens => '{1}');
+  -- 1 | 1 | released
+$comment$;
 
 -- require_lease: checks a lease and protects the job until the transaction ends.
 --
@@ -13368,10 +13644,25 @@ begin
 end
 $$;
 
-comment on function require_lease is
-  'Raises an error unless the lease is valid, and prevents other transactions from claiming or '
-  'deleting the job until this one ends. Errors: JQ002 (the lease has expired or the job was '
-  'claimed again), JQ003, 22023.';
+comment on function require_lease is $comment$
+Raises an error unless a lease is valid, and protects the job until the transaction ends.
+
+Other transactions cannot claim or delete the job meanwhile. To commit your own writes together with
+the ack, call this function, write, and then call `ack`. The lease can still expire before the ack,
+so check its outcome.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer
+live), 22023.
+
+Example:
+  select pgq_sql.require_lease(job_id => 1, token => 1);
+  select pgq_sql.ack(job_id => 1, token => 1);
+  -- acked
+$comment$;
 
 -- retry: schedules another attempt of a failed job, or dead-letters it after its last attempt.
 --
@@ -13397,10 +13688,25 @@ begin
 end
 $$;
 
-comment on function retry is
-  'Schedules another attempt of a failed job after delay (default: the job''s backoff). Stores the '
-  'first 8192 characters of error. Returns ''retried'', ''dead'' (no attempt was left; the reason '
-  'is ''max attempts exceeded''), or ''lost'' or ''gone'' as in ack. Errors: 22023.';
+comment on function retry is $comment$
+Schedules another attempt of a failed job.
+
+Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
+with the reason `max attempts exceeded`, and the function returns `dead`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
+    error.
+  delay: How long from now the next attempt is due. Null selects the job's backoff.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  -- retried
+$comment$;
 
 -- retry_many: retries several failed jobs and returns an outcome for each.
 --
@@ -13521,10 +13827,25 @@ begin
 end
 $$;
 
-comment on function retry_many is
-  'Retries several failed jobs. errors and delays have one element per job; null means no new '
-  'error and the job''s backoff. Returns one row per item in input order, with ordinal counted '
-  'from 1 and outcome as in retry. A stale item does not affect the others. Errors: 22023.';
+comment on function retry_many is $comment$
+Schedules another attempt of several failed jobs.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in `retry`.
+A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  errors: The error text of each job. Null keeps the job's last error.
+  delays: How long from now each job is due. Null selects the job's backoff.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.retry_many(
+    job_ids => '{1}', tokens => '{1}', errors => array['connection refused']);
+  -- 1 | 1 | retried
+$comment$;
 
 -- queues: queues and their current settings.
 create or replace view queues as
@@ -15448,15 +15769,41 @@ begin
 end
 $$;
 
-comment on function publish is
-  'Adds one job to every queue with a subscription that matches the topic, in the caller''s '
-  'transaction. Returns the number of matching queues; if there is none, returns 0, or raises '
-  'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
-  'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
-  'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
-  'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
-  'the topic has subscribers on another shard and the call does not come from a router. '
-  'Errors: as enqueue, JQ004, 22023.';
+comment on function publish is $comment$
+Adds one job to every queue that subscribes to a topic, in the caller's transaction.
+
+Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
+uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
+meanings.
+
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
+
+Arguments:
+  topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
+    `_ - : /`.
+  payload: Any JSON value that fits the `max_payload` of every matching queue.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the jobs are due. It takes precedence over `run_at`.
+  run_at: When the jobs are due. Null or a past time means now.
+  group_key: The group of the jobs. A queue with a policy ignores it.
+  headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
+  dedup_key: Identifies duplicates, separately in each queue.
+  dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
+    next two.
+  dedup_for: How long the dedup key is held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
+  options: The options of `enqueue`.
+
+Errors: as `enqueue`, JQ004, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
+  -- 1
+$comment$;
 
 -- set_remote_subscriptions: replaces the stored patterns of another shard.
 --
@@ -15488,10 +15835,23 @@ begin
 end
 $$;
 
-comment on function set_remote_subscriptions is
-  'Replaces the list of patterns to which queues of another shard subscribe. A router calls it. '
-  'Afterwards, publish raises JQ004 for a topic that matches one, unless a router forwards the '
-  'call. Errors: 22023.';
+comment on function set_remote_subscriptions is $comment$
+Replaces the list of patterns to which the queues of another shard subscribe.
+
+A router calls this function. Afterwards, `publish` raises JQ004 for a topic that matches one of the
+patterns, unless a router forwards the call.
+
+Arguments:
+  shard: The number of the other shard, from 0 to 127.
+  patterns: All patterns of that shard, in the syntax of `subscribe`. An empty array removes them.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_remote_subscriptions(shard => 1, patterns => array['orders.#']);
+  select shard, pattern from pgq_sql.remote_subscriptions;
+  -- 1 | orders.#
+$comment$;
 
 -- subscribe: subscribes a queue to the topics that match a pattern.
 --
@@ -15521,11 +15881,22 @@ begin
 end
 $$;
 
-comment on function subscribe is
-  'Subscribes a queue to the topics that match a pattern. A pattern consists of words separated by '
-  'dots; * matches exactly one word and # matches zero or more. Returns false if the subscription '
-  'already exists. Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction '
-  'changed the queue.';
+comment on function subscribe is $comment$
+Subscribes a queue to the topics that match a pattern.
+
+Returns false if the subscription already exists.
+
+Arguments:
+  pattern: Up to 255 bytes of words separated by dots. `*` matches exactly one word, and `#` matches
+    zero or more.
+  queue: The name of the queue.
+
+Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction changed the queue.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.*.paid', queue => 'emails');
+  -- t
+$comment$;
 
 -- test_routing: returns the subscriptions that match a topic.
 --
@@ -15549,9 +15920,19 @@ begin
 end
 $$;
 
-comment on function test_routing is
-  'Returns the queue and pattern of each subscription that matches the topic, without publishing '
-  'anything. Errors: 22023.';
+comment on function test_routing is $comment$
+Returns the queue and pattern of each subscription that matches a topic, without publishing.
+
+Arguments:
+  topic: A topic, as in `publish`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.*.paid', queue => 'emails');
+  select * from pgq_sql.test_routing(topic => 'orders.eu.paid');
+  -- emails | orders.*.paid
+$comment$;
 
 -- unsubscribe: deletes a subscription.
 --
@@ -15577,9 +15958,22 @@ begin
 end
 $$;
 
-comment on function unsubscribe is
-  'Deletes a subscription. pattern must be exactly as it was passed to subscribe. Existing jobs '
-  'are not affected. Returns false if there was no such subscription. Errors: JQ001, 22023.';
+comment on function unsubscribe is $comment$
+Deletes a subscription.
+
+Existing jobs are not affected. Returns false if there was no such subscription.
+
+Arguments:
+  pattern: The pattern, exactly as it was passed to `subscribe`.
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.unsubscribe(pattern => 'orders.#', queue => 'emails');
+  -- t
+$comment$;
 
 -- _check_step_name: rejects a null, empty or oversized name of a step, wait or signal.
 --
@@ -15849,12 +16243,28 @@ begin
 end
 $$;
 
-comment on function get_steps is
-  'Returns the steps, waits and signals of a live, dead or done job, oldest first. kind is step, '
-  'wait or signal. outcome is saved for a step; waiting, signalled or timed out for a wait; and '
-  'stored or delivered for a signal. A signalled wait has the value of its signal. signal and '
-  'deadline are set only for a wait, and ended_at once a wait has ended or a signal is delivered. '
-  'Errors: 22023.';
+comment on function get_steps is $comment$
+Returns the steps, waits and signals of a job, oldest first.
+
+`outcome` depends on `kind`:
+
+* A `step` is `saved`.
+* A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
+* A `signal` is `stored` or `delivered`.
+
+The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
+or a signal is delivered.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
+  select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
+  -- step | render | saved | "Hello"
+$comment$;
 
 -- save_step: stores the result of a named step under a job's lease.
 --
@@ -15912,12 +16322,29 @@ begin
 end
 $$;
 
-comment on function save_step is
-  'Stores value as the result of the job''s step with this name. The first write wins. Returns the '
-  'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
-  'change nothing. To make other writes happen exactly once, make them in the same transaction and '
-  'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
-  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, JQ004, JQ007, JQ008.';
+comment on function save_step is $comment$
+Stores the result of a named step of a running job.
+
+The first write wins. Returns the stored value and an outcome: `saved`, `existing`, or `lost` or
+`gone` as in `ack`. Only `saved` changes anything. To make other writes happen exactly once, make
+them in the same transaction, and roll it back unless the outcome is `saved`.
+
+A job has at most 1000 steps and waits, with 16 MiB in all.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+
+Example:
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');
+  -- "ch_1" | saved
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_2"');
+  -- "ch_1" | existing
+$comment$;
 
 -- signal: stores a named value for a job, and wakes the job if it waits for that name.
 --
@@ -15976,13 +16403,30 @@ begin
 end
 $$;
 
-comment on function signal is
-  'Sends a named JSON value to a live or dead job, in the caller''s transaction. Returns '
-  '''delivered'' if the job waits for this name, which makes it ready; ''stored'' if a later wait '
-  'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
-  'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
-  'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
-  'Errors: 22023, JQ007, JQ008.';
+comment on function signal is $comment$
+Sends a named JSON value to a job, in the caller's transaction.
+
+Returns one of these outcomes:
+
+* `delivered`: the job was waiting for this name, and is now ready.
+* `stored`: a later wait will find the signal.
+* `duplicate`: the job already has a signal with this name, whose value is kept.
+* `gone`: the job is neither live nor dead.
+
+Until the transaction ends, the job cannot be claimed or finished. A job has at most 1000 signals,
+with 16 MiB in all.
+
+Arguments:
+  job_id: A live or dead job.
+  name: The name of the signal, 1 to 200 bytes.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.signal(job_id => 2, name => 'approved', value => '{"by": "ada"}');
+  -- stored
+$comment$;
 
 -- signal_by_external_id: sends a signal to the job that an external id of a queue names.
 --
@@ -16021,9 +16465,25 @@ begin
 end
 $$;
 
-comment on function signal_by_external_id is
-  'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
-  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, JQ007, JQ008.';
+comment on function signal_by_external_id is $comment$
+Sends a signal to the job that has an external id.
+
+Returns the job's id, or null if there is no such job, and the outcome as in `signal`.
+
+Arguments:
+  queue: The name of the job's queue.
+  external_id: The option `external_id` with which the job was enqueued.
+  name: The name of the signal, 1 to 200 bytes.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: JQ001, 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-7"}');
+  select outcome from pgq_sql.signal_by_external_id(
+    queue => 'emails', external_id => 'order-7', name => 'approved');
+  -- stored
+$comment$;
 
 -- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
 --
@@ -16102,14 +16562,37 @@ begin
 end
 $$;
 
-comment on function wait_for is
-  'Waits for a signal, which by default has the name of the wait. The first call stores the '
-  'deadline, timeout from now; null means none. outcome is ''signalled'' with the signal''s value, '
-  'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
-  '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
-  'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
-  'wait that nobody signals. Each signal ends one wait. Errors: 22023, JQ004, JQ008; 25001 above '
-  'READ COMMITTED.';
+comment on function wait_for is $comment$
+Returns a signal of a running job, or releases the job until the signal arrives.
+
+`outcome` is one of these:
+
+* `signalled`: `value` is the signal's value. Each signal ends one wait.
+* `timed out`: the deadline has passed.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again at the signal or the deadline.
+* `lost` or `gone`, as in `ack`.
+
+After `signalled` or `timed out`, every later call with this name returns the same. To sleep, wait
+for a signal that nobody sends.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  timeout: How long from now the wait times out. Only the first call with this name sets the
+    deadline. Null means no deadline.
+  signal: The name of the signal to wait for. Null means the name of the wait.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select outcome
+  from pgq_sql.wait_for(job_id => 1, token => 1, name => 'approved', timeout => '3 days');
+  -- waiting
+  select pgq_sql.signal(job_id => 1, name => 'approved');
+  -- delivered
+$comment$;
 
 -- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
 -- at the highest dead ancestor.
@@ -19830,9 +20313,20 @@ begin
 end
 $$;
 
-comment on function list_workers is
-  'Returns the rows of the view workers, ordered by label. With queue, returns only the workers '
-  'that name the queue or have a pattern that matches it. Errors: JQ001.';
+comment on function list_workers is $comment$
+Returns the rows of the view `workers`, ordered by label.
+
+Arguments:
+  queue: Selects the workers that name this queue or have a pattern that matches it. Null selects
+    all workers.
+
+Errors: JQ001.
+
+Example:
+  select pgq_sql.report_worker(worker => 'worker-1', queues => array['email*']);
+  select worker, state from pgq_sql.list_workers(queue => 'emails');
+  -- worker-1 | live
+$comment$;
 
 -- queue_series: returns the time series of one queue or of all queues, without gaps.
 --
@@ -19917,13 +20411,28 @@ begin
 end
 $$;
 
-comment on function queue_series is
-  'Returns one row for each step of the period that ends with the current minute, oldest first, '
-  'for a queue or for all queues together. period and step are whole minutes, up to 24 hours. '
-  'Counts and times come from report_worker; maintenance adds expired leases and expired jobs. '
-  'backlog (ready jobs, up to 100,000 per queue and priority) and oldest_ready are the largest '
-  'samples of the step. report_worker and sweep take one sample per minute, and backlog is null '
-  'if neither was called. Errors: JQ001, 22023.';
+comment on function queue_series is $comment$
+Returns the throughput, backlog and latency of a queue over time.
+
+The result has one row for each step of the period, oldest first. The counts and times come from
+`report_worker`, and maintenance adds expired leases and expired jobs.
+
+`backlog` and `oldest_ready` are the largest samples of the step. `backlog` counts the ready jobs,
+up to 100,000 per queue and priority. `report_worker` and `sweep` take one sample per minute, and
+`backlog` is null if neither was called.
+
+Arguments:
+  queue: The name of the queue. Null combines all queues.
+  period: The length of the series, which ends with the current minute. Whole minutes, from 1 minute
+    to 24 hours.
+  step: The time that each row covers. Whole minutes, from 1 minute to 24 hours.
+
+Errors: JQ001, 22023.
+
+Example:
+  select start_at, completed, dead, backlog
+  from pgq_sql.queue_series(queue => 'emails', period => '1 hour', step => '10 minutes');
+$comment$;
 
 -- report_worker: records the state of a worker and adds its counts to the time series.
 --
@@ -20022,14 +20531,40 @@ begin
 end
 $$;
 
-comment on function report_worker is
-  'Records a worker in the view workers, which describes most arguments. Call it at the interval '
-  '`every`, and with stopped => true at exit. instance defaults to the label. counts maps queue '
-  'names to the figures since the previous report, for queue_series: completed, retried, dead, '
-  'waits, wait_seconds, max_wait_seconds, runs, run_seconds and max_run_seconds. All figures are '
-  'optional, and unknown queues are ignored. Returns false and changes nothing if the instance '
-  'has already reported this or a higher seq, so a numbered report can be resent. Errors: 22023, '
-  'JQ005, 25001.';
+comment on function report_worker is $comment$
+Records the state of a worker in the view `workers`, and adds its counts to `queue_series`.
+
+Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
+nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
+resent.
+
+Arguments:
+  worker: The label that the worker passes to `claim`.
+  queues: The queue names and patterns that the worker serves.
+  instance: Identifies one run of the worker, in up to 200 characters. Null means the label.
+  seq: The number of this report. It requires `instance`. A report without one is always recorded.
+  host: The host name. The first 255 characters are stored.
+  pid: The process id on that host.
+  version: The version of the worker software. The first 200 characters are stored.
+  concurrency: The number of handlers that can run at a time, at least 0.
+  running: The number of jobs that are in handlers now, at least 0.
+  counts: A JSON object that maps queue names to the figures since the previous report: `completed`,
+    `retried`, `dead`, `waits`, `wait_seconds`, `max_wait_seconds`, `runs`, `run_seconds` and
+    `max_run_seconds`. All figures are optional, and unknown queues are ignored.
+  problem: Why the worker is stalled, or null if it is not. The first 1000 characters are stored.
+  stopped: True in the worker's last report. It must not be null.
+  every: The interval between reports, from 1 second to 1 hour. A worker that misses three reports
+    is `silent`.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, JQ005; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_worker(
+    worker => 'worker-1', queues => array['emails'], concurrency => 4, running => 1,
+    counts => '{"emails": {"completed": 12, "retried": 1}}');
+  -- t
+$comment$;
 
 -- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
 -- except read privileges.
@@ -23100,11 +23635,21 @@ begin
 end
 $$;
 
-comment on function export_jobs is
-  'Returns the settings and the live, dead and done jobs of the given queues (all if null) from '
-  'one snapshot, as lines of JSON for import_jobs. The last line counts the schedules and '
-  'subscriptions, which are not exported. Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to '
-  'a job of a queue that is not exported.';
+comment on function export_jobs is $comment$
+Returns the settings and the live, dead and done jobs of queues, as lines of JSON for `import_jobs`.
+
+All lines come from one snapshot. Schedules and subscriptions are not exported, and the last line
+counts them.
+
+Arguments:
+  queues: The names of the queues. Null exports all queues.
+  options: Reserved. Any key raises JQ005.
+
+Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported.
+
+Example:
+  select * from pgq_sql.export_jobs(queues => array['emails']);
+$comment$;
 
 -- import_jobs: validates and stores lines of an export, and imports them at its end record.
 --
@@ -23177,15 +23722,29 @@ begin
 end
 $$;
 
-comment on function import_jobs is
-  'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
-  'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
-  'created, and existing queues keep their settings and those of their groups. A dead, done or '
-  'claimed job that its queue still has, as after purge_queue, is skipped. The call with the last '
-  'line returns a count for each record type, for existing_queue, for released_job and, if jobs '
-  'were skipped, for existing_job; other calls return no rows. Errors: 22023, which names the '
-  'invalid line; JQ004 if the dedup key or external id of a live job is in use, or a queue has '
-  'another policy; JQ005; 25001 above READ COMMITTED.';
+comment on function import_jobs is $comment$
+Imports the lines of `export_jobs`.
+
+Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
+their groups. A dead, done or claimed job is skipped if its queue still has it, as after
+`purge_queue`.
+
+The call with the last line returns a count for each record type, for `existing_queue`, for
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
+
+Arguments:
+  lines: The next lines of the export, in order. They can be divided among any number of calls in
+    one transaction, which cannot commit without the last line.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
+in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+
+Example:
+  create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
+  select pgq_sql.purge_queue('emails');
+  select * from pgq_sql.import_jobs(lines => (select lines from backup));
+$comment$;
 
 -- _check_move: returns the ids of queues that can be moved to another shard together.
 --
@@ -23549,9 +24108,19 @@ begin
 end
 $$;
 
-comment on function job_moved_to is
-  'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
-  'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
+comment on function job_moved_to is $comment$
+Returns the number of the shard to which `pgq router move` has moved a job.
+
+Returns null if the job has not been moved. The job has a new id on that shard. The old shard keeps
+this record for at least 30 days.
+
+Arguments:
+  job_id: The id that the job had on this shard.
+
+Example:
+  select pgq_sql.job_moved_to(job_id => 2);
+  -- null
+$comment$;
 
 -- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
 --
@@ -25268,12 +25837,23 @@ begin
 end
 $$;
 
-comment on function raise_epoch is
-  'Raises the epoch, the high 32 bits of new tokens, and skips a million job ids. Call it after a '
-  'restore or failover that does not change the WAL timeline, before workers connect. Returns the '
-  'new epoch: the greatest of the old epoch plus one, the hours since the start of 2026, and '
-  'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
-  '22023.';
+comment on function raise_epoch is $comment$
+Raises the epoch, which is the high 32 bits of new tokens, and skips a million job ids.
+
+Call it after a restore or failover that does not change the WAL timeline, before workers connect.
+Returns the new epoch, which is the greatest of the old epoch plus one, the hours since the start of
+2026, and `at_least`. Current leases stay valid.
+
+A rollback does not undo this call, so later examples would see other tokens.
+
+Arguments:
+  at_least: A lower bound for the new epoch, from 0 to 2000000. Null sets none.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.raise_epoch();
+$comment$;
 
 -- reserve_sweep: selects one caller per interval to call sweep.
 --
@@ -25311,11 +25891,21 @@ begin
 end
 $$;
 
-comment on function reserve_sweep is
-  'Lets workers take turns to call sweep. Returns zero if the caller should call sweep now: no '
-  'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
-  'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
-  'call again. Errors: 22023.';
+comment on function reserve_sweep is $comment$
+Lets workers take turns to call `sweep`.
+
+Returns zero if the caller should call `sweep` now, because no sweep was started or reserved within
+`every`, or the last one left work undone. Otherwise returns the time after which to call again.
+Only one caller gets each turn, and a rollback does not return it.
+
+Arguments:
+  every: The interval between sweeps. It must be positive, and not null.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reserve_sweep(every => '1 minute');
+$comment$;
 
 -- sweep: runs bounded maintenance on the queues in turn and removes expired history.
 --
@@ -25418,18 +26008,36 @@ begin
 end
 $$;
 
-comment on function sweep is
-  'Runs maintenance on every queue. For the whole call, n limits the rows of each task, and n '
-  'times 64 KiB their size. A call visits up to n queues, but at least 100, and the next call '
-  'continues with the others. Returns a count for each task: recovered (lease expired; '
-  'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
-  'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
-  'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
-  'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
-  'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. If n is positive and work may be left, a last row has the task unfinished and '
-  'the count n; call again. Also samples the backlogs for queue_series, and records its start for '
-  'reserve_sweep. Errors: 22023, 25001.';
+comment on function sweep is $comment$
+Runs maintenance on every queue.
+
+Returns a count for each of these tasks. Later versions may add tasks.
+
+* `recovered`: jobs that were requeued because their lease expired.
+* `exhausted`: jobs that were dead-lettered because the lease of their last attempt expired.
+* `late`: jobs that were requeued because they were committed below the watermark.
+* `expired`: jobs that were dead-lettered because they were past `expires_at`.
+* `purged`: dead jobs past `keep_dead`, and dedup keys past their window.
+* `stranded`: jobs that were unparked after a missed wake-up, or dead-lettered because their parent
+  is dead.
+* `dropped`: jobs of a dropped queue that were dead-lettered.
+* `fired`: jobs that schedules created.
+* `history`: days of history past `keep_done` that were removed.
+
+If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
+that case, call the function again. A sweep also samples the backlogs for `queue_series`, and
+records its start for `reserve_sweep`.
+
+Arguments:
+  n: The limit on the rows of each task in the whole call, at least 0. Their size is limited to `n`
+    times 64 KiB, but at least 2 MiB. A call visits up to `n` queues, but at least 100, and the next
+    call continues with the others.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.sweep(n => 1000);
+$comment$;
 
 -- sweep_queue: runs bounded maintenance on one queue.
 --
@@ -25465,10 +26073,21 @@ begin
 end
 $$;
 
-comment on function sweep_queue is
-  'Runs maintenance on one queue. n and the tasks are those of sweep, without dropped and '
-  'history: all queues share the history tables, so only sweep removes history. Errors: JQ001, '
-  '22023, 25001.';
+comment on function sweep_queue is $comment$
+Runs maintenance on one queue.
+
+Returns the tasks of `sweep`, without `dropped` and `history`. All queues share the history tables,
+so only `sweep` removes history.
+
+Arguments:
+  queue: The name of the queue.
+  n: The limit on the work of each task, as in `sweep`.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.sweep_queue(queue => 'emails');
+$comment$;
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs for a dead-letter queue.
 --
@@ -27517,15 +28136,30 @@ begin
 end
 $$;
 
-comment on function claim_delay_ms is
-  'Returns how many milliseconds to sleep after a claim returned no jobs, unless a notification '
-  'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
-  'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
-  'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
-  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
-  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
-  'notification. * in queue stands for any characters; the result is then the shortest delay of '
-  'the matching queues. Errors: JQ001, 22023.';
+comment on function claim_delay_ms is $comment$
+Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
+
+The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+special cases:
+
+* 50 if that time has passed.
+* `max_ms` if the queue is empty or paused, or all its jobs are blocked.
+* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+
+Arguments:
+  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
+    result is the shortest delay of the matching queues.
+  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
+    a missed notification.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('reports');
+  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
+  -- 5000
+$comment$;
 
 -- next_run_at: returns when a queue's next unclaimed job or schedule tick is due.
 --
@@ -27572,9 +28206,19 @@ begin
 end
 $$;
 
-comment on function next_run_at is
-  'Returns when the queue''s next unclaimed job or schedule tick is due. The time is in the past '
-  'if a job is ready, and null if nothing is pending or the queue is paused. Errors: JQ001, 22023.';
+comment on function next_run_at is $comment$
+Returns when a queue's next unclaimed job or schedule tick is due.
+
+The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.next_run_at(queue => 'emails');
+$comment$;
 
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
@@ -27656,12 +28300,23 @@ begin
 end
 $$;
 
-comment on function poll_queues is
-  'Returns the queues that match each name or pattern in queues, where * stands for any '
-  'characters. ordinal is the position in queues; an element without a match has no row. Unless a '
-  'job is added, claiming from the queue is unnecessary for due_in, or indefinitely if that is '
-  'null. Zero means that it has ready or running jobs or needs maintenance. This is much cheaper '
-  'than a claim from each queue. Errors: 22023.';
+comment on function poll_queues is $comment$
+Returns the queues that match names or patterns, and when each next needs a claim.
+
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
+element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
+the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
+running jobs, or needs maintenance.
+
+Arguments:
+  queues: Queue names, and patterns in which `*` stands for any characters.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
+$comment$;
 
 -- wait_begin: registers the session as an idle consumer, so that producers notify it.
 --
@@ -27687,10 +28342,22 @@ begin
 end
 $$;
 
-comment on function wait_begin is
-  'Registers the session as an idle consumer, so that producers of the queue send notifications. '
-  'Returns the channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. '
-  'Errors: JQ001, 22023.';
+comment on function wait_begin is $comment$
+Registers the session as an idle consumer, so that producers of a queue send notifications.
+
+Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
+you sleep, and keep polling, because a notification can be missed. Pair each call with one
+`wait_end`. A rollback does not undo the registration.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select format('listen %I', pgq_sql.wait_begin(queue => 'emails'));
+  select pgq_sql.wait_end(queue => 'emails');
+$comment$;
 
 -- wait_end: undoes one wait_begin of this session.
 --
@@ -27716,9 +28383,18 @@ begin
 end
 $$;
 
-comment on function wait_end is
-  'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
-  'Errors: JQ001, JQ004, 22023.';
+comment on function wait_end is $comment$
+Undoes one `wait_begin` of this session, so that producers can stop sending notifications.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, JQ004 (the session is not waiting on the queue), 22023.
+
+Example:
+  select pgq_sql.wait_begin(queue => 'emails');
+  select pgq_sql.wait_end(queue => 'emails');
+$comment$;
 
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
@@ -28606,17 +29282,31 @@ begin
 end
 $$;
 
-comment on function claim is
-  'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
-  'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
-  'no rows if no job is ready, the queue is paused, or n is null or less than 1. The work of one '
-  'call is limited, so after an empty claim, sleep only for claim_delay_ms. Each claim '
-  'increases the job''s token and attempt. Settle each job with its job_id and token before '
-  'lease_until. One worker label gets only a few of the jobs whose leases keep expiring; claim '
-  'postpones the others. No lease lasts beyond the max_run_time of the job or its queue. '
-  'The queue option group_order can select groups in turn instead of by run time. '
-  'Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups '
-  'or limits.';
+comment on function claim is $comment$
+Leases up to `n` ready jobs of a queue and returns them.
+
+Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
+select groups in turn instead of by run time. Each claim increases the job's `token` and `attempt`.
+Settle each job with its `job_id` and `token` before `lease_until`.
+
+Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
+an empty claim, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, such as the host name and process id. One label gets only a few
+    of the jobs whose leases keep expiring, and the claim postpones the others.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, at least 1 ms. Null selects each job's own. No lease
+    lasts beyond the `max_run_time` of the job or its queue.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups or limits.
+
+Example:
+  select job_id, token, attempt, payload
+  from pgq_sql.claim(queue => 'emails', worker => 'worker-2', n => 10);
+  -- 2 | 1 | 1 | {"to": "bob@example.com"}
+$comment$;
 
 -- claim_group: leases up to n consecutive jobs of one group as a batch.
 --
@@ -28677,10 +29367,26 @@ begin
 end
 $$;
 
-comment on function claim_group is
-  'Leases up to n jobs of one group for a batch handler and returns them in group order. Settle '
-  'them in that order. Jobs without a group are batched with each other. The arguments and columns '
-  'are as in claim. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function claim_group is $comment$
+Leases up to `n` jobs of one group, for a handler that processes them as a batch.
+
+Returns the columns of `claim`, with the jobs in group order. Settle them in that order. Jobs
+without a group are batched with each other.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('events');
+  select pgq_sql.enqueue('events', group_key => key) from unnest(array['ada', 'bob', 'ada']) key;
+  select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
+  -- {ada,ada}
+$comment$;
 
 -- pop: claims and immediately acks up to n jobs, for at-most-once delivery.
 --
@@ -28714,9 +29420,21 @@ begin
 end
 $$;
 
-comment on function pop is
-  'Claims and immediately acks up to n ready jobs, for at-most-once delivery. Returns the same '
-  'rows as claim. Errors: JQ001, 22023.';
+comment on function pop is $comment$
+Claims and immediately acks up to `n` ready jobs, for at-most-once delivery.
+
+Returns the same rows as `claim`. The jobs are lost if the caller crashes after it has committed.
+
+Arguments:
+  queue: The name of the queue.
+  n: The maximum number of jobs. Null or a value below 1 takes none.
+
+Errors: JQ001, 22023; 25001 as in `claim`.
+
+Example:
+  select job_id, payload from pgq_sql.pop(queue => 'emails');
+  -- 2 | {"to": "bob@example.com"}
+$comment$;
 
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
@@ -28879,22 +29597,48 @@ begin
 end
 $$;
 
-comment on function settle_and_claim is
-  'Settles jobs and then claims up to n, in one call. actions (ack by default, retry, release or '
-  'dead_letter), results, errors, error_details, delays and resent have one element per job. '
-  'So does keep_dones, which applies to acks as in ack_and_keep. '
-  'A release with the error ''unknown task'' is reported by doctor until the next claim. '
-  'error_details appear in job_errors, up to 8 kB each. Each settled job '
-  'returns a row with outcome, job_id and its ordinal in job_ids. The outcome is that of the '
-  'action, or ''acked without result'' if the result was too large to store. Set resent when '
-  'repeating a call whose response was lost: a job that the first call appears to have settled '
-  'then returns the action''s normal outcome. The claimed jobs follow, with outcome ''claimed'', '
-  'their ordinal in queues, and the columns of claim. queues are tried in order, and * in a name '
-  'stands for any characters. A pattern never raises JQ001. limits caps the jobs from each element '
-  'of queues, and by_group takes them as in claim_group. The call ends with the job at which '
-  'payloads and headers exceed about max_bytes. With limits, max_bytes applies to each element. '
-  'All queues share one limit on locks and maintenance, so after an empty result, sleep only for '
-  'claim_delay_ms. Errors: JQ001, JQ005, 22023; 25001 as in claim.';
+comment on function settle_and_claim is $comment$
+Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
+
+The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
+`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
+was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
+their element of `queues`, and the columns of `claim`.
+
+The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
+`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
+maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
+    is a pattern. A pattern never raises JQ001.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
+  job_ids: The jobs to settle. Null settles none.
+  tokens: The token of each job's lease.
+  actions: `ack`, `retry`, `release` or `dead_letter`. Null means `ack`.
+  results: The result of each ack.
+  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
+    `doctor` reports the job until its next claim.
+  delays: The delay of each `retry` or `release`.
+  resent: True for a job whose settlement is repeated because the response was lost. If the first
+    call appears to have settled the job, the outcome is the action's normal one.
+  limits: The maximum number of jobs from each element of `queues`. Null means no limit.
+  by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
+  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
+    With `limits`, it applies to each element of `queues`. Null means no limit.
+  visibility_timeout: The length of the new leases, as in `claim`.
+  error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+  keep_dones: How long each acked job is kept, as in `ack_and_keep`.
+  options: Reserved. Any key raises JQ005.
+
+Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
+
+Example:
+  select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
+    queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
+  -- {acked,claimed} | {1,2}
+$comment$;
 
 do $$ begin perform _finish_release(); end $$;
 

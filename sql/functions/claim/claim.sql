@@ -155,14 +155,28 @@ begin
 end
 $$;
 
-comment on function claim is
-  'Leases up to n ready jobs for visibility_timeout (default: the job''s own) and returns them, '
-  'highest priority first, then by run time and id. worker is a label of 1 to 200 bytes. Returns '
-  'no rows if no job is ready, the queue is paused, or n is null or less than 1. The work of one '
-  'call is limited, so after an empty claim, sleep only for claim_delay_ms. Each claim '
-  'increases the job''s token and attempt. Settle each job with its job_id and token before '
-  'lease_until. One worker label gets only a few of the jobs whose leases keep expiring; claim '
-  'postpones the others. No lease lasts beyond the max_run_time of the job or its queue. '
-  'The queue option group_order can select groups in turn instead of by run time. '
-  'Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups '
-  'or limits.';
+comment on function claim is $comment$
+Leases up to `n` ready jobs of a queue and returns them.
+
+Jobs are returned by highest priority, then by run time and id. The queue option `group_order` can
+select groups in turn instead of by run time. Each claim increases the job's `token` and `attempt`.
+Settle each job with its `job_id` and `token` before `lease_until`.
+
+Returns no rows if no job is ready or the queue is paused. The work of one call is limited, so after
+an empty claim, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, such as the host name and process id. One label gets only a few
+    of the jobs whose leases keep expiring, and the claim postpones the others.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, at least 1 ms. Null selects each job's own. No lease
+    lasts beyond the `max_run_time` of the job or its queue.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED if the queue has groups or limits.
+
+Example:
+  select job_id, token, attempt, payload
+  from pgq_sql.claim(queue => 'emails', worker => 'worker-2', n => 10);
+  -- 2 | 1 | 1 | {"to": "bob@example.com"}
+$comment$;

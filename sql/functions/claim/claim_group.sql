@@ -57,7 +57,23 @@ begin
 end
 $$;
 
-comment on function claim_group is
-  'Leases up to n jobs of one group for a batch handler and returns them in group order. Settle '
-  'them in that order. Jobs without a group are batched with each other. The arguments and columns '
-  'are as in claim. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function claim_group is $comment$
+Leases up to `n` jobs of one group, for a handler that processes them as a batch.
+
+Returns the columns of `claim`, with the jobs in group order. Settle them in that order. Jobs
+without a group are batched with each other.
+
+Arguments:
+  queue: The name of the queue.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs. Null or a value below 1 claims none.
+  visibility_timeout: The length of the lease, as in `claim`. Null selects each job's own.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('events');
+  select pgq_sql.enqueue('events', group_key => key) from unnest(array['ada', 'bob', 'ada']) key;
+  select array_agg(group_key) from pgq_sql.claim_group(queue => 'events', worker => 'worker-2');
+  -- {ada,ada}
+$comment$;

@@ -30,6 +30,18 @@ begin
 end
 $$;
 
-comment on function pop is
-  'Claims and immediately acks up to n ready jobs, for at-most-once delivery. Returns the same '
-  'rows as claim. Errors: JQ001, 22023.';
+comment on function pop is $comment$
+Claims and immediately acks up to `n` ready jobs, for at-most-once delivery.
+
+Returns the same rows as `claim`. The jobs are lost if the caller crashes after it has committed.
+
+Arguments:
+  queue: The name of the queue.
+  n: The maximum number of jobs. Null or a value below 1 takes none.
+
+Errors: JQ001, 22023; 25001 as in `claim`.
+
+Example:
+  select job_id, payload from pgq_sql.pop(queue => 'emails');
+  -- 2 | {"to": "bob@example.com"}
+$comment$;

@@ -63,12 +63,27 @@ begin
 end
 $$;
 
-comment on function claim_delay_ms is
-  'Returns how many milliseconds to sleep after a claim returned no jobs, unless a notification '
-  'arrives first. The result is between 1 and max_ms and is never null. It is the time until the '
-  'next schedule tick, or until a job is due and rate_limit and max_running allow it to start. It '
-  'is 50 if that time has passed, and max_ms if the queue is empty or paused or all its jobs are '
-  'blocked. It is 1 if this session''s claim stopped at a limit on its work, so that the next one '
-  'reaches further. max_ms bounds how late the consumer notices an expired lease or a missed '
-  'notification. * in queue stands for any characters; the result is then the shortest delay of '
-  'the matching queues. Errors: JQ001, 22023.';
+comment on function claim_delay_ms is $comment$
+Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
+
+The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+special cases:
+
+* 50 if that time has passed.
+* `max_ms` if the queue is empty or paused, or all its jobs are blocked.
+* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+
+Arguments:
+  queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
+    result is the shortest delay of the matching queues.
+  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
+    a missed notification.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('reports');
+  select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
+  -- 5000
+$comment$;

@@ -43,6 +43,16 @@ begin
 end
 $$;
 
-comment on function next_run_at is
-  'Returns when the queue''s next unclaimed job or schedule tick is due. The time is in the past '
-  'if a job is ready, and null if nothing is pending or the queue is paused. Errors: JQ001, 22023.';
+comment on function next_run_at is $comment$
+Returns when a queue's next unclaimed job or schedule tick is due.
+
+The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.next_run_at(queue => 'emails');
+$comment$;

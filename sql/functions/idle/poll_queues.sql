@@ -78,9 +78,20 @@ begin
 end
 $$;
 
-comment on function poll_queues is
-  'Returns the queues that match each name or pattern in queues, where * stands for any '
-  'characters. ordinal is the position in queues; an element without a match has no row. Unless a '
-  'job is added, claiming from the queue is unnecessary for due_in, or indefinitely if that is '
-  'null. Zero means that it has ready or running jobs or needs maintenance. This is much cheaper '
-  'than a claim from each queue. Errors: 22023.';
+comment on function poll_queues is $comment$
+Returns the queues that match names or patterns, and when each next needs a claim.
+
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
+element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
+the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
+running jobs, or needs maintenance.
+
+Arguments:
+  queues: Queue names, and patterns in which `*` stands for any characters.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.poll_queues(queues => array['email*', 'reports']);
+  -- 1 | emails | 00:00:00
+$comment$;

@@ -22,7 +22,19 @@ begin
 end
 $$;
 
-comment on function wait_begin is
-  'Registers the session as an idle consumer, so that producers of the queue send notifications. '
-  'Returns the channel to LISTEN on; quote it as an identifier. Pair each call with one wait_end. '
-  'Errors: JQ001, 22023.';
+comment on function wait_begin is $comment$
+Registers the session as an idle consumer, so that producers of a queue send notifications.
+
+Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
+you sleep, and keep polling, because a notification can be missed. Pair each call with one
+`wait_end`. A rollback does not undo the registration.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select format('listen %I', pgq_sql.wait_begin(queue => 'emails'));
+  select pgq_sql.wait_end(queue => 'emails');
+$comment$;

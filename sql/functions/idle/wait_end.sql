@@ -22,6 +22,15 @@ begin
 end
 $$;
 
-comment on function wait_end is
-  'Undoes one wait_begin of this session, so that producers can stop sending notifications. '
-  'Errors: JQ001, JQ004, 22023.';
+comment on function wait_end is $comment$
+Undoes one `wait_begin` of this session, so that producers can stop sending notifications.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, JQ004 (the session is not waiting on the queue), 22023.
+
+Example:
+  select pgq_sql.wait_begin(queue => 'emails');
+  select pgq_sql.wait_end(queue => 'emails');
+$comment$;

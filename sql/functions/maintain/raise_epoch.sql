@@ -27,9 +27,20 @@ begin
 end
 $$;
 
-comment on function raise_epoch is
-  'Raises the epoch, the high 32 bits of new tokens, and skips a million job ids. Call it after a '
-  'restore or failover that does not change the WAL timeline, before workers connect. Returns the '
-  'new epoch: the greatest of the old epoch plus one, the hours since the start of 2026, and '
-  'at_least (0 to 2000000). Current leases stay valid. A rollback does not undo it. Errors: '
-  '22023.';
+comment on function raise_epoch is $comment$
+Raises the epoch, which is the high 32 bits of new tokens, and skips a million job ids.
+
+Call it after a restore or failover that does not change the WAL timeline, before workers connect.
+Returns the new epoch, which is the greatest of the old epoch plus one, the hours since the start of
+2026, and `at_least`. Current leases stay valid.
+
+A rollback does not undo this call, so later examples would see other tokens.
+
+Arguments:
+  at_least: A lower bound for the new epoch, from 0 to 2000000. Null sets none.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.raise_epoch();
+$comment$;

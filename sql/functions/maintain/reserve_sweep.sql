@@ -34,8 +34,18 @@ begin
 end
 $$;
 
-comment on function reserve_sweep is
-  'Lets workers take turns to call sweep. Returns zero if the caller should call sweep now: no '
-  'sweep was started or reserved within `every`, or the last one left work undone. Only one caller '
-  'gets each turn, and a rollback does not return it. Otherwise returns the time after which to '
-  'call again. Errors: 22023.';
+comment on function reserve_sweep is $comment$
+Lets workers take turns to call `sweep`.
+
+Returns zero if the caller should call `sweep` now, because no sweep was started or reserved within
+`every`, or the last one left work undone. Otherwise returns the time after which to call again.
+Only one caller gets each turn, and a rollback does not return it.
+
+Arguments:
+  every: The interval between sweeps. It must be positive, and not null.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reserve_sweep(every => '1 minute');
+$comment$;

@@ -99,15 +99,33 @@ begin
 end
 $$;
 
-comment on function sweep is
-  'Runs maintenance on every queue. For the whole call, n limits the rows of each task, and n '
-  'times 64 KiB their size. A call visits up to n queues, but at least 100, and the next call '
-  'continues with the others. Returns a count for each task: recovered (lease expired; '
-  'requeued), exhausted (lease expired on the last attempt; dead-lettered), late (committed below '
-  'the watermark; requeued), expired (past expires_at; dead-lettered), purged (dead jobs past '
-  'keep_dead and dedup keys past their window), stranded (unparked after a missed wake-up, or '
-  'dead-lettered because the parent is dead), dropped (jobs of a dropped queue; dead-lettered), '
-  'fired (jobs created by schedules) and history (days of history past keep_done). Later versions '
-  'may add tasks. If n is positive and work may be left, a last row has the task unfinished and '
-  'the count n; call again. Also samples the backlogs for queue_series, and records its start for '
-  'reserve_sweep. Errors: 22023, 25001.';
+comment on function sweep is $comment$
+Runs maintenance on every queue.
+
+Returns a count for each of these tasks. Later versions may add tasks.
+
+* `recovered`: jobs that were requeued because their lease expired.
+* `exhausted`: jobs that were dead-lettered because the lease of their last attempt expired.
+* `late`: jobs that were requeued because they were committed below the watermark.
+* `expired`: jobs that were dead-lettered because they were past `expires_at`.
+* `purged`: dead jobs past `keep_dead`, and dedup keys past their window.
+* `stranded`: jobs that were unparked after a missed wake-up, or dead-lettered because their parent
+  is dead.
+* `dropped`: jobs of a dropped queue that were dead-lettered.
+* `fired`: jobs that schedules created.
+* `history`: days of history past `keep_done` that were removed.
+
+If `n` is positive and work may be left, a last row has the task `unfinished` and the count `n`. In
+that case, call the function again. A sweep also samples the backlogs for `queue_series`, and
+records its start for `reserve_sweep`.
+
+Arguments:
+  n: The limit on the rows of each task in the whole call, at least 0. Their size is limited to `n`
+    times 64 KiB, but at least 2 MiB. A call visits up to `n` queues, but at least 100, and the next
+    call continues with the others.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.sweep(n => 1000);
+$comment$;

@@ -32,7 +32,18 @@ begin
 end
 $$;
 
-comment on function sweep_queue is
-  'Runs maintenance on one queue. n and the tasks are those of sweep, without dropped and '
-  'history: all queues share the history tables, so only sweep removes history. Errors: JQ001, '
-  '22023, 25001.';
+comment on function sweep_queue is $comment$
+Runs maintenance on one queue.
+
+Returns the tasks of `sweep`, without `dropped` and `history`. All queues share the history tables,
+so only `sweep` removes history.
+
+Arguments:
+  queue: The name of the queue.
+  n: The limit on the work of each task, as in `sweep`.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.sweep_queue(queue => 'emails');
+$comment$;

@@ -21,6 +21,17 @@ begin
 end
 $$;
 
-comment on function list_workers is
-  'Returns the rows of the view workers, ordered by label. With queue, returns only the workers '
-  'that name the queue or have a pattern that matches it. Errors: JQ001.';
+comment on function list_workers is $comment$
+Returns the rows of the view `workers`, ordered by label.
+
+Arguments:
+  queue: Selects the workers that name this queue or have a pattern that matches it. Null selects
+    all workers.
+
+Errors: JQ001.
+
+Example:
+  select pgq_sql.report_worker(worker => 'worker-1', queues => array['email*']);
+  select worker, state from pgq_sql.list_workers(queue => 'emails');
+  -- worker-1 | live
+$comment$;

@@ -81,10 +81,25 @@ begin
 end
 $$;
 
-comment on function queue_series is
-  'Returns one row for each step of the period that ends with the current minute, oldest first, '
-  'for a queue or for all queues together. period and step are whole minutes, up to 24 hours. '
-  'Counts and times come from report_worker; maintenance adds expired leases and expired jobs. '
-  'backlog (ready jobs, up to 100,000 per queue and priority) and oldest_ready are the largest '
-  'samples of the step. report_worker and sweep take one sample per minute, and backlog is null '
-  'if neither was called. Errors: JQ001, 22023.';
+comment on function queue_series is $comment$
+Returns the throughput, backlog and latency of a queue over time.
+
+The result has one row for each step of the period, oldest first. The counts and times come from
+`report_worker`, and maintenance adds expired leases and expired jobs.
+
+`backlog` and `oldest_ready` are the largest samples of the step. `backlog` counts the ready jobs,
+up to 100,000 per queue and priority. `report_worker` and `sweep` take one sample per minute, and
+`backlog` is null if neither was called.
+
+Arguments:
+  queue: The name of the queue. Null combines all queues.
+  period: The length of the series, which ends with the current minute. Whole minutes, from 1 minute
+    to 24 hours.
+  step: The time that each row covers. Whole minutes, from 1 minute to 24 hours.
+
+Errors: JQ001, 22023.
+
+Example:
+  select start_at, completed, dead, backlog
+  from pgq_sql.queue_series(queue => 'emails', period => '1 hour', step => '10 minutes');
+$comment$;

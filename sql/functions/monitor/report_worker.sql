@@ -95,11 +95,37 @@ begin
 end
 $$;
 
-comment on function report_worker is
-  'Records a worker in the view workers, which describes most arguments. Call it at the interval '
-  '`every`, and with stopped => true at exit. instance defaults to the label. counts maps queue '
-  'names to the figures since the previous report, for queue_series: completed, retried, dead, '
-  'waits, wait_seconds, max_wait_seconds, runs, run_seconds and max_run_seconds. All figures are '
-  'optional, and unknown queues are ignored. Returns false and changes nothing if the instance '
-  'has already reported this or a higher seq, so a numbered report can be resent. Errors: 22023, '
-  'JQ005, 25001.';
+comment on function report_worker is $comment$
+Records the state of a worker in the view `workers`, and adds its counts to `queue_series`.
+
+Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
+nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
+resent.
+
+Arguments:
+  worker: The label that the worker passes to `claim`.
+  queues: The queue names and patterns that the worker serves.
+  instance: Identifies one run of the worker, in up to 200 characters. Null means the label.
+  seq: The number of this report. It requires `instance`. A report without one is always recorded.
+  host: The host name. The first 255 characters are stored.
+  pid: The process id on that host.
+  version: The version of the worker software. The first 200 characters are stored.
+  concurrency: The number of handlers that can run at a time, at least 0.
+  running: The number of jobs that are in handlers now, at least 0.
+  counts: A JSON object that maps queue names to the figures since the previous report: `completed`,
+    `retried`, `dead`, `waits`, `wait_seconds`, `max_wait_seconds`, `runs`, `run_seconds` and
+    `max_run_seconds`. All figures are optional, and unknown queues are ignored.
+  problem: Why the worker is stalled, or null if it is not. The first 1000 characters are stored.
+  stopped: True in the worker's last report. It must not be null.
+  every: The interval between reports, from 1 second to 1 hour. A worker that misses three reports
+    is `silent`.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, JQ005; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_worker(
+    worker => 'worker-1', queues => array['emails'], concurrency => 4, running => 1,
+    counts => '{"emails": {"completed": 12, "retried": 1}}');
+  -- t
+$comment$;

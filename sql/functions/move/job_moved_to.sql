@@ -17,6 +17,16 @@ begin
 end
 $$;
 
-comment on function job_moved_to is
-  'Returns the number of the shard to which pgq router move has moved a job, or null if it has '
-  'not. The job has a new id there. The old shard keeps this record for at least 30 days.';
+comment on function job_moved_to is $comment$
+Returns the number of the shard to which `pgq router move` has moved a job.
+
+Returns null if the job has not been moved. The job has a new id on that shard. The old shard keeps
+this record for at least 30 days.
+
+Arguments:
+  job_id: The id that the job had on this shard.
+
+Example:
+  select pgq_sql.job_moved_to(job_id => 2);
+  -- null
+$comment$;

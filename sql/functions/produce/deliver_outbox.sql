@@ -57,8 +57,24 @@ begin
 end
 $$;
 
-comment on function deliver_outbox is
-  'Enqueues jobs from an outbox atomically. payloads are the payloads of outbox jobs whose header '
-  '"queue" names this queue. The queue keeps a receipt of each for at least dedup_for (default 1 '
-  'day), and skips a payload that has one. Returns the number of payloads that were not skipped. '
-  'Errors: as enqueue.';
+comment on function deliver_outbox is $comment$
+Enqueues jobs from an outbox atomically.
+
+The queue keeps a receipt for each payload, and skips a payload that already has one. Returns the
+number of payloads that were not skipped.
+
+Arguments:
+  queue: The name of the queue that receives the jobs.
+  payloads: The payloads of outbox jobs whose header `queue` names this queue.
+  dedup_for: The minimum time for which the receipts are kept. It must be positive. Null means
+    1 day.
+
+Errors: as `enqueue`.
+
+Example:
+  select pgq_sql.create_queue('outbox');
+  select pgq_sql.enqueue_outbox(outbox => 'outbox', queue => 'emails');
+  select pgq_sql.deliver_outbox(queue => 'emails', payloads => array_agg(payload))
+  from pgq_sql.claim('outbox', 'forwarder', n => 100);
+  -- 1
+$comment$;

@@ -144,27 +144,73 @@ begin
 end
 $$;
 
-comment on function enqueue is
-  'Adds one job to a queue in the caller''s transaction. Returns job_id and an outcome: inserted, '
-  'existing or replaced. payload is any JSON value. priority is -32768 to 32767; higher runs '
-  'first. The job is due after delay, otherwise at run_at, otherwise now; a past run_at means now. '
-  'expires_in counts from the run time. Intervals are 0 to 9007199254740 ms. A null option uses '
-  'the queue''s setting. If a live job of the queue holds dedup_key (1 to 1000 bytes), dedup_mode '
-  'decides: ignore (the default) keeps that job, and replace overwrites it. A running job, or one '
-  'whose expired lease has not been swept, is not replaced: the new job is inserted and takes over '
-  'the key. With dedup_for, the key is held for that interval instead of for the life of the job. '
-  'debounce replaces the job and runs it dedup_for after the last call, or at most dedup_max_wait '
-  'after the first. Jobs with the same group_key (1 to 1000 bytes) run in order, group_limit at a '
-  'time. parent_id names a live job that runs after its children have ended; a running job may add '
-  'children and then runs again after them. depends_on lists live jobs that must finish first. '
-  'on_dead (run, cancel or hold) applies to this job if a child or dependency dies or is '
-  'cancelled; the default is run for children and cancel for dependencies. The option external_id '
-  '(1 to 1000 bytes) names the job within its queue while the job is stored; a call that repeats '
-  'it returns existing. The options suspended, attempt, last_error and child_results set the '
-  'initial state. With the option dedup_aligned, the key is held until the next multiple of '
-  'dedup_for, counted from the Unix epoch plus dedup_offset. options may also have '
-  'keep_done, as in {"keep_done": "1 hour"}, which overrides the queue''s retention; a '
-  'replacement does not shorten it. The option keep_dead replaces the queue''s keep_dead for this '
-  'job. Errors: JQ001, JQ003 '
-  '(no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above READ COMMITTED '
-  'if a concurrent transaction took the key.';
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`.
+* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
+  not been swept. In those cases the new job is inserted and takes over the key.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter is applied.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them.
+  depends_on: Up to 1000 live jobs that must finish first.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `run` for children and `cancel` for dependencies.
+  headers: A JSON object of up to `max_payload` bytes.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;

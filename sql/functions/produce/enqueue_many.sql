@@ -170,10 +170,49 @@ begin
 end
 $$;
 
-comment on function enqueue_many is
-  'Adds a batch of jobs to a queue atomically, in the caller''s transaction. Each array has one '
-  'element per payload, and a null element means the default. depends_on and the scalar options '
-  'apply to every job. The option items is an array with an object or null per payload, which '
-  'overrides max_attempts, parent_id, dedup_mode, dedup_for, dedup_max_wait and any key of options '
-  'for that job. Returns one row per payload in input order: ordinal (from 1), job_id, and '
-  'outcome as in enqueue. Errors: as enqueue; DETAIL names the item.';
+comment on function enqueue_many is $comment$
+Adds a batch of jobs to a queue atomically, in the caller's transaction.
+
+Returns one row per payload in input order, with `ordinal` counted from 1 and `outcome` as in
+`enqueue`. The arguments have the ranges and meanings of those of `enqueue`. Each array except
+`depends_on` has one element per payload, and a null element selects the default. `depends_on` and
+the other arguments apply to every job.
+
+Arguments:
+  queue: The name of the queue.
+  payloads: The payload of each job. Neither the array nor an element may be SQL null.
+  priorities: The priority of each job.
+  delays: How long from now each job is due.
+  run_ats: When each job is due, if it has no delay.
+  headers: The headers of each job.
+  max_attempts: How many times each job may run.
+  visibility_timeout: The length of the leases.
+  expires_in: How long after its run time each job expires.
+  retry_backoff: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay.
+  retry_jitter: The range of a random factor for each retry delay.
+  group_keys: The group key of each job.
+  dedup_keys: The dedup key of each job.
+  dedup_mode: `ignore`, `replace` or `debounce`.
+  dedup_for: How long the dedup keys are held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  parent_id: The parent of all the jobs.
+  depends_on: The jobs that must finish before any of these runs.
+  on_dead: `run`, `cancel` or `hold`.
+  options: The options of `enqueue` except `external_id`, and the key below.
+
+Options:
+  items: An array with an object or null for each payload. The object overrides `max_attempts`,
+    `parent_id`, `dedup_mode`, `dedup_for`, `dedup_max_wait` or any option of `enqueue` for that
+    job. It may have an `external_id`.
+
+Errors: as `enqueue`; DETAIL names the item.
+
+Example:
+  select * from pgq_sql.enqueue_many(
+    queue => 'emails',
+    payloads => array['{"to": "eve@example.com"}', '{"to": "fay@example.com"}']::jsonb[],
+    priorities => array[10, 0]);
+$comment$;

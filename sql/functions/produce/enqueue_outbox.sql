@@ -50,9 +50,25 @@ begin
 end
 $$;
 
-comment on function enqueue_outbox is
-  'Stores a job for a queue on another server in the local queue outbox, in the caller''s '
-  'transaction, and returns its id in the outbox. A forwarder passes it to deliver_outbox. options '
-  'has the options of enqueue and its other arguments, except parent_id, depends_on and on_dead, '
-  'as in {"priority": 5, "delay": "1 hour"}. Errors: JQ001 (no such outbox), JQ004 (the outbox has '
-  'a policy), JQ005, JQ007, 22023.';
+comment on function enqueue_outbox is $comment$
+Stores a job for a queue on another server in a local queue, in the caller's transaction.
+
+Returns the id of the job in the outbox. A forwarder claims that job and passes its payload to
+`deliver_outbox` on the other server.
+
+Arguments:
+  outbox: The name of the local queue, which must have the policy `standard`.
+  queue: The name of the queue on the other server.
+  payload: The payload of the job, as in `enqueue`.
+  headers: The headers of the job, as in `enqueue`.
+  options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
+    `depends_on` and `on_dead`. A `delay` counts from this call.
+
+Errors: JQ001 (no such outbox), JQ004 (the outbox has a policy), JQ005, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('outbox');
+  select pgq_sql.enqueue_outbox(
+    outbox => 'outbox', queue => 'invoices', payload => '{"order": 7}',
+    options => '{"priority": 5, "delay": "1 hour"}');
+$comment$;

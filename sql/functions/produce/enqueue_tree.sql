@@ -68,10 +68,25 @@ when others then
 end
 $$;
 
-comment on function enqueue_tree is
-  'Adds a tree of jobs atomically. tree is a JSON object whose keys are the arguments of enqueue, '
-  'plus `children`, an array of such objects. A child without a queue uses its parent''s. A parent '
-  'runs after its children have ended; see child_results. Rejects a tree with more than max_jobs '
-  'jobs or more than max_depth levels below the root. Returns one row per job, parents first: '
-  'ordinal (from 1), job_id, parent_id, and outcome as in enqueue. Errors: as enqueue; DETAIL '
-  'names the node.';
+comment on function enqueue_tree is $comment$
+Adds a tree of jobs atomically.
+
+A parent runs after its children have ended, and reads their outcomes with `child_results`. Returns
+one row per job, parents first, with `ordinal` counted from 1 and `outcome` as in `enqueue`. If the
+outcome of a node is `existing`, its descendants are skipped.
+
+Arguments:
+  tree: A JSON object whose keys are the arguments of `enqueue` and `children`, an array of such
+    objects. A child without a `queue` uses its parent's. Only the root may have a `parent_id`.
+  max_jobs: A tree with more jobs is rejected. It must not be null or negative.
+  max_depth: A tree with more levels below the root is rejected. It must not be null or negative.
+
+Errors: as `enqueue`; DETAIL names the node.
+
+Example:
+  select * from pgq_sql.enqueue_tree(tree => '{
+    "queue": "emails",
+    "payload": {"report": "campaign"},
+    "children": [{"payload": {"to": "eve@example.com"}}, {"payload": {"to": "fay@example.com"}}]
+  }');
+$comment$;

@@ -61,7 +61,24 @@ begin
 end
 $$;
 
-comment on function ack is
-  'Completes a job. result is any JSON value; it is stored if the queue keeps history or the job '
-  'has a parent. Returns ''acked'', ''lost'' (the lease has expired or the job was claimed again; '
-  'nothing changes) or ''gone'' (the job is no longer live). Errors: 22023, JQ007.';
+comment on function ack is $comment$
+Completes a job.
+
+Returns one of these outcomes. A stale lease is not an error, so check the result.
+
+* `acked`: the job is complete.
+* `lost`: the lease has expired or the job was claimed again. Nothing changes.
+* `gone`: the job is no longer live.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  result: Any JSON value of up to the queue's `max_payload` bytes. It is stored if the job is kept
+    in history or has a parent.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.ack(job_id => 1, token => 1, result => '{"sent": true}');
+  -- acked
+$comment$;

@@ -20,7 +20,21 @@ begin
 end
 $$;
 
-comment on function ack_and_keep is
-  'Completes a job as ack does, and keeps it in done_jobs for keep_done, regardless of the setting '
-  'of the job or its queue. Zero deletes the job without history, and null uses that setting. '
-  'Returns the outcome as in ack. Errors: 22023, JQ007.';
+comment on function ack_and_keep is $comment$
+Completes a job as `ack` does, and chooses how long it is kept in `done_jobs`.
+
+Returns the outcome as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  keep_done: How long to keep the job, regardless of the setting of the job or its queue. Zero
+    deletes the job without history, and null uses that setting.
+  result: Any JSON value, as in `ack`.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.ack_and_keep(job_id => 1, token => 1, keep_done => '30 days');
+  -- acked
+$comment$;

@@ -143,8 +143,21 @@ begin
 end
 $$;
 
-comment on function ack_many is
-  'Completes several jobs. results has one element per job. Returns one row per item in input '
-  'order, with ordinal counted from 1 and outcome as in ack. If a result exceeds max_payload, the '
-  'outcome is ''result too large'' and that job is not completed. A stale or rejected item does '
-  'not affect the others. Errors: 22023.';
+comment on function ack_many is $comment$
+Completes several jobs.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in `ack`. A
+stale or rejected item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  results: The result of each job. If one exceeds the queue's `max_payload`, its outcome is
+    `result too large` and that job is not completed.
+
+Errors: 22023.
+
+Example:
+  select array_agg(outcome) from pgq_sql.ack_many(job_ids => '{1,4}', tokens => '{1,1}');
+  -- {acked,gone}
+$comment$;

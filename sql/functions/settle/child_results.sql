@@ -28,7 +28,21 @@ begin
 end
 $$;
 
-comment on function child_results is
-  'Returns one row per child of a job, in id order. outcome is acked, dead or cancelled, or null '
-  'while the child is live. result comes from its ack, and error is set if it died. Returns no '
-  'rows if the job has no children or has ended. Errors: 22023.';
+comment on function child_results is $comment$
+Returns the outcomes of a job's children, one row per child in id order.
+
+`outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
+the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
+has ended. The rows of a dead parent are kept for a redrive.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.ack(job_id, token, result => '42') from pgq_sql.claim('emails', 'worker-2');
+  select outcome, result from pgq_sql.child_results(job_id => 2);
+  -- acked | 42
+$comment$;

@@ -14,7 +14,20 @@ begin
 end
 $$;
 
-comment on function dead_letter is
-  'Fails a job permanently. The job moves to dead_jobs, or to its queue''s dead-letter queue, with '
-  'reason ''failed'' and the first 8192 characters of error. Returns ''dead'', or ''lost'' or '
-  '''gone'' as in ack. Errors: 22023.';
+comment on function dead_letter is $comment$
+Fails a job permanently, regardless of its remaining attempts.
+
+The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
+`dead`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter(job_id => 1, token => 1, error => 'no such address');
+  -- dead
+$comment$;

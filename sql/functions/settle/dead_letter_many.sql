@@ -60,7 +60,21 @@ begin
 end
 $$;
 
-comment on function dead_letter_many is
-  'Fails several jobs permanently. errors has one element per job; null means ''failed''. Returns '
-  'one row per item in input order, with ordinal counted from 1 and outcome as in dead_letter. A '
-  'stale item does not affect the others. Errors: 22023.';
+comment on function dead_letter_many is $comment$
+Fails several jobs permanently.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in
+`dead_letter`. A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  errors: The error text of each job. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.dead_letter_many(
+    job_ids => '{1}', tokens => '{1}', errors => array['no such address']);
+  -- 1 | 1 | dead
+$comment$;

@@ -30,10 +30,24 @@ begin
 end
 $$;
 
-comment on function heartbeat is
-  'Sets the end of a lease to the current time plus extend (default: the job''s visibility '
-  'timeout), even if that shortens it, but at most to max_run_time after the claim. '
-  'An expired lease cannot be renewed. progress is any JSON '
-  'value of up to 65536 bytes, shown by get_job; null keeps the previous value. Returns outcome '
-  '(''extended'', or ''lost'' or ''gone'' as in ack), lease_until (null unless extended) and '
-  'observed_at, the database time. Errors: 22023, JQ007.';
+comment on function heartbeat is $comment$
+Renews a lease, and optionally records the job's progress.
+
+`outcome` is `extended`, or `lost` or `gone` as in `ack`. An expired lease cannot be renewed.
+`lease_until` is null unless the lease was extended, and `observed_at` is the database time.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  extend: How long from now the lease ends, even if that shortens it. At least 1 ms. Null selects
+    the job's visibility timeout. The lease ends at most `max_run_time` after the claim.
+  progress: Any JSON value of up to 65536 bytes, which `get_job` shows. Null keeps the previous
+    value.
+
+Errors: 22023, JQ007.
+
+Example:
+  select outcome, lease_until - observed_at from pgq_sql.heartbeat(
+    job_id => 1, token => 1, extend => '5 minutes', progress => '{"percent": 40}');
+  -- extended | 00:05:00
+$comment$;

@@ -92,8 +92,22 @@ begin
 end
 $$;
 
-comment on function heartbeat_many is
-  'Renews several leases. extends and progresses have one element per job, with null as in '
-  'heartbeat. Returns one row per item in input order, with ordinal counted from 1 and the columns '
-  'of heartbeat. If progress exceeds 65536 bytes, the outcome is ''progress too large'' and that '
-  'lease is not renewed. A stale or rejected item does not affect the others. Errors: 22023.';
+comment on function heartbeat_many is $comment$
+Renews several leases.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and the columns of
+`heartbeat`. A stale or rejected item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  extends: How long from now each lease ends. Null selects the job's visibility timeout.
+  progresses: The progress of each job. Null keeps the previous value. If one exceeds 65536 bytes,
+    its outcome is `progress too large` and that lease is not renewed.
+
+Errors: 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.heartbeat_many(job_ids => '{1}', tokens => '{1}');
+  -- 1 | extended
+$comment$;

@@ -14,7 +14,19 @@ begin
 end
 $$;
 
-comment on function release is
-  'Puts a job back in its queue without using an attempt, to run at once or after delay. Use it at '
-  'shutdown or to snooze a job. Returns ''released'', or ''lost'' or ''gone'' as in ack. Errors: '
-  '22023.';
+comment on function release is $comment$
+Puts a job back in its queue without using an attempt.
+
+Use it at shutdown or to snooze a job. Returns `released`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  delay: How long from now the job is due. Null means at once.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.release(job_id => 1, token => 1, delay => '10 minutes');
+  -- released
+$comment$;

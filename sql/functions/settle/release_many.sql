@@ -66,7 +66,20 @@ begin
 end
 $$;
 
-comment on function release_many is
-  'Puts several jobs back in their queues without using an attempt. delays has one element per '
-  'job; null means no delay. Returns one row per item in input order, with ordinal counted from 1 '
-  'and outcome as in release. A stale item does not affect the others. Errors: 22023.';
+comment on function release_many is $comment$
+Puts several jobs back in their queues without using an attempt.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in
+`release`. A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  delays: How long from now each job is due. Null means at once.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.release_many(job_ids => '{1}', tokens => '{1}');
+  -- 1 | 1 | released
+$comment$;

@@ -44,7 +44,22 @@ begin
 end
 $$;
 
-comment on function require_lease is
-  'Raises an error unless the lease is valid, and prevents other transactions from claiming or '
-  'deleting the job until this one ends. Errors: JQ002 (the lease has expired or the job was '
-  'claimed again), JQ003, 22023.';
+comment on function require_lease is $comment$
+Raises an error unless a lease is valid, and protects the job until the transaction ends.
+
+Other transactions cannot claim or delete the job meanwhile. To commit your own writes together with
+the ack, call this function, write, and then call `ack`. The lease can still expire before the ack,
+so check its outcome.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: JQ002 (the lease has expired or the job was claimed again), JQ003 (the job is no longer
+live), 22023.
+
+Example:
+  select pgq_sql.require_lease(job_id => 1, token => 1);
+  select pgq_sql.ack(job_id => 1, token => 1);
+  -- acked
+$comment$;

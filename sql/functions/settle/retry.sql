@@ -22,7 +22,22 @@ begin
 end
 $$;
 
-comment on function retry is
-  'Schedules another attempt of a failed job after delay (default: the job''s backoff). Stores the '
-  'first 8192 characters of error. Returns ''retried'', ''dead'' (no attempt was left; the reason '
-  'is ''max attempts exceeded''), or ''lost'' or ''gone'' as in ack. Errors: 22023.';
+comment on function retry is $comment$
+Schedules another attempt of a failed job.
+
+Returns `retried`, or `lost` or `gone` as in `ack`. If no attempt is left, the job is dead-lettered
+with the reason `max attempts exceeded`, and the function returns `dead`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null keeps the job's last
+    error.
+  delay: How long from now the next attempt is due. Null selects the job's backoff.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  -- retried
+$comment$;

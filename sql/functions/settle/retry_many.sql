@@ -117,7 +117,22 @@ begin
 end
 $$;
 
-comment on function retry_many is
-  'Retries several failed jobs. errors and delays have one element per job; null means no new '
-  'error and the job''s backoff. Returns one row per item in input order, with ordinal counted '
-  'from 1 and outcome as in retry. A stale item does not affect the others. Errors: 22023.';
+comment on function retry_many is $comment$
+Schedules another attempt of several failed jobs.
+
+Returns one row per item in input order, with `ordinal` counted from 1 and `outcome` as in `retry`.
+A stale item does not affect the others.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. All arrays must have the same length.
+  errors: The error text of each job. Null keeps the job's last error.
+  delays: How long from now each job is due. Null selects the job's backoff.
+
+Errors: 22023.
+
+Example:
+  select * from pgq_sql.retry_many(
+    job_ids => '{1}', tokens => '{1}', errors => array['connection refused']);
+  -- 1 | 1 | retried
+$comment$;

@@ -49,9 +49,25 @@ begin
 end
 $$;
 
-comment on function get_steps is
-  'Returns the steps, waits and signals of a live, dead or done job, oldest first. kind is step, '
-  'wait or signal. outcome is saved for a step; waiting, signalled or timed out for a wait; and '
-  'stored or delivered for a signal. A signalled wait has the value of its signal. signal and '
-  'deadline are set only for a wait, and ended_at once a wait has ended or a signal is delivered. '
-  'Errors: 22023.';
+comment on function get_steps is $comment$
+Returns the steps, waits and signals of a job, oldest first.
+
+`outcome` depends on `kind`:
+
+* A `step` is `saved`.
+* A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
+* A `signal` is `stored` or `delivered`.
+
+The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
+or a signal is delivered.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
+  select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
+  -- step | render | saved | "Hello"
+$comment$;

@@ -54,9 +54,26 @@ begin
 end
 $$;
 
-comment on function save_step is
-  'Stores value as the result of the job''s step with this name. The first write wins. Returns the '
-  'stored value and outcome: ''saved'', ''existing'', or ''lost'' or ''gone'' as in ack, which '
-  'change nothing. To make other writes happen exactly once, make them in the same transaction and '
-  'roll it back unless outcome is ''saved''. A name has 1 to 200 bytes and a value up to 1 MiB. A '
-  'job has at most 1000 steps and waits, with 16 MiB in all. Errors: 22023, JQ004, JQ007, JQ008.';
+comment on function save_step is $comment$
+Stores the result of a named step of a running job.
+
+The first write wins. Returns the stored value and an outcome: `saved`, `existing`, or `lost` or
+`gone` as in `ack`. Only `saved` changes anything. To make other writes happen exactly once, make
+them in the same transaction, and roll it back unless the outcome is `saved`.
+
+A job has at most 1000 steps and waits, with 16 MiB in all.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+
+Example:
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');
+  -- "ch_1" | saved
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_2"');
+  -- "ch_1" | existing
+$comment$;

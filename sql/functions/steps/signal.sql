@@ -55,10 +55,27 @@ begin
 end
 $$;
 
-comment on function signal is
-  'Sends a named JSON value to a live or dead job, in the caller''s transaction. Returns '
-  '''delivered'' if the job waits for this name, which makes it ready; ''stored'' if a later wait '
-  'will find the signal; ''duplicate'' if the job already has a signal with this name, whose value '
-  'is kept; or ''gone''. Until the transaction ends, the job cannot be claimed or finished. A name '
-  'has 1 to 200 bytes and a value up to 1 MiB. A job has at most 1000 signals, with 16 MiB in all. '
-  'Errors: 22023, JQ007, JQ008.';
+comment on function signal is $comment$
+Sends a named JSON value to a job, in the caller's transaction.
+
+Returns one of these outcomes:
+
+* `delivered`: the job was waiting for this name, and is now ready.
+* `stored`: a later wait will find the signal.
+* `duplicate`: the job already has a signal with this name, whose value is kept.
+* `gone`: the job is neither live nor dead.
+
+Until the transaction ends, the job cannot be claimed or finished. A job has at most 1000 signals,
+with 16 MiB in all.
+
+Arguments:
+  job_id: A live or dead job.
+  name: The name of the signal, 1 to 200 bytes.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.signal(job_id => 2, name => 'approved', value => '{"by": "ada"}');
+  -- stored
+$comment$;

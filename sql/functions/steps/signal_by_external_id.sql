@@ -35,6 +35,22 @@ begin
 end
 $$;
 
-comment on function signal_by_external_id is
-  'Sends a signal to the job that was enqueued with the option external_id. Returns the job''s id, '
-  'or null if there is none, and outcome as in signal. Errors: JQ001, 22023, JQ007, JQ008.';
+comment on function signal_by_external_id is $comment$
+Sends a signal to the job that has an external id.
+
+Returns the job's id, or null if there is no such job, and the outcome as in `signal`.
+
+Arguments:
+  queue: The name of the job's queue.
+  external_id: The option `external_id` with which the job was enqueued.
+  name: The name of the signal, 1 to 200 bytes.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: JQ001, 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-7"}');
+  select outcome from pgq_sql.signal_by_external_id(
+    queue => 'emails', external_id => 'order-7', name => 'approved');
+  -- stored
+$comment$;

@@ -75,11 +75,34 @@ begin
 end
 $$;
 
-comment on function wait_for is
-  'Waits for a signal, which by default has the name of the wait. The first call stores the '
-  'deadline, timeout from now; null means none. outcome is ''signalled'' with the signal''s value, '
-  'or ''timed out'', and every later call with this name returns the same. Otherwise it is '
-  '''waiting'': the job was released without using an attempt, the handler must stop, and the job '
-  'runs again at the signal or the deadline. ''lost'' and ''gone'' are as in ack. A sleep is a '
-  'wait that nobody signals. Each signal ends one wait. Errors: 22023, JQ004, JQ008; 25001 above '
-  'READ COMMITTED.';
+comment on function wait_for is $comment$
+Returns a signal of a running job, or releases the job until the signal arrives.
+
+`outcome` is one of these:
+
+* `signalled`: `value` is the signal's value. Each signal ends one wait.
+* `timed out`: the deadline has passed.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again at the signal or the deadline.
+* `lost` or `gone`, as in `ack`.
+
+After `signalled` or `timed out`, every later call with this name returns the same. To sleep, wait
+for a signal that nobody sends.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  timeout: How long from now the wait times out. Only the first call with this name sets the
+    deadline. Null means no deadline.
+  signal: The name of the signal to wait for. Null means the name of the wait.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select outcome
+  from pgq_sql.wait_for(job_id => 1, token => 1, name => 'approved', timeout => '3 days');
+  -- waiting
+  select pgq_sql.signal(job_id => 1, name => 'approved');
+  -- delivered
+$comment$;

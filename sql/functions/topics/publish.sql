@@ -119,12 +119,38 @@ begin
 end
 $$;
 
-comment on function publish is
-  'Adds one job to every queue with a subscription that matches the topic, in the caller''s '
-  'transaction. Returns the number of matching queues; if there is none, returns 0, or raises '
-  'JQ004 with strict. Adds {"topic": topic} to the headers unless they have that key. dedup_key '
-  'applies per queue as in enqueue, and a queue that already holds the key is counted. A queue '
-  'with a policy ignores group_key, and a singleton queue also ignores dedup_mode. Each queue uses '
-  'its own attempt and retry settings. options is as in enqueue. On a shard, raises JQ004 if '
-  'the topic has subscribers on another shard and the call does not come from a router. '
-  'Errors: as enqueue, JQ004, 22023.';
+comment on function publish is $comment$
+Adds one job to every queue that subscribes to a topic, in the caller's transaction.
+
+Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
+uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
+meanings.
+
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
+
+Arguments:
+  topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
+    `_ - : /`.
+  payload: Any JSON value that fits the `max_payload` of every matching queue.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the jobs are due. It takes precedence over `run_at`.
+  run_at: When the jobs are due. Null or a past time means now.
+  group_key: The group of the jobs. A queue with a policy ignores it.
+  headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
+  dedup_key: Identifies duplicates, separately in each queue.
+  dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
+    next two.
+  dedup_for: How long the dedup key is held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
+  options: The options of `enqueue`.
+
+Errors: as `enqueue`, JQ004, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
+  -- 1
+$comment$;

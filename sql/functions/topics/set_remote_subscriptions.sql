@@ -28,7 +28,20 @@ begin
 end
 $$;
 
-comment on function set_remote_subscriptions is
-  'Replaces the list of patterns to which queues of another shard subscribe. A router calls it. '
-  'Afterwards, publish raises JQ004 for a topic that matches one, unless a router forwards the '
-  'call. Errors: 22023.';
+comment on function set_remote_subscriptions is $comment$
+Replaces the list of patterns to which the queues of another shard subscribe.
+
+A router calls this function. Afterwards, `publish` raises JQ004 for a topic that matches one of the
+patterns, unless a router forwards the call.
+
+Arguments:
+  shard: The number of the other shard, from 0 to 127.
+  patterns: All patterns of that shard, in the syntax of `subscribe`. An empty array removes them.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.set_remote_subscriptions(shard => 1, patterns => array['orders.#']);
+  select shard, pattern from pgq_sql.remote_subscriptions;
+  -- 1 | orders.#
+$comment$;

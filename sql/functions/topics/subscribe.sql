@@ -26,8 +26,19 @@ begin
 end
 $$;
 
-comment on function subscribe is
-  'Subscribes a queue to the topics that match a pattern. A pattern consists of words separated by '
-  'dots; * matches exactly one word and # matches zero or more. Returns false if the subscription '
-  'already exists. Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction '
-  'changed the queue.';
+comment on function subscribe is $comment$
+Subscribes a queue to the topics that match a pattern.
+
+Returns false if the subscription already exists.
+
+Arguments:
+  pattern: Up to 255 bytes of words separated by dots. `*` matches exactly one word, and `#` matches
+    zero or more.
+  queue: The name of the queue.
+
+Errors: JQ001, 22023; 40001 above READ COMMITTED if a concurrent transaction changed the queue.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.*.paid', queue => 'emails');
+  -- t
+$comment$;

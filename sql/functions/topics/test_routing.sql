@@ -20,6 +20,16 @@ begin
 end
 $$;
 
-comment on function test_routing is
-  'Returns the queue and pattern of each subscription that matches the topic, without publishing '
-  'anything. Errors: 22023.';
+comment on function test_routing is $comment$
+Returns the queue and pattern of each subscription that matches a topic, without publishing.
+
+Arguments:
+  topic: A topic, as in `publish`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.*.paid', queue => 'emails');
+  select * from pgq_sql.test_routing(topic => 'orders.eu.paid');
+  -- emails | orders.*.paid
+$comment$;

@@ -22,6 +22,19 @@ begin
 end
 $$;
 
-comment on function unsubscribe is
-  'Deletes a subscription. pattern must be exactly as it was passed to subscribe. Existing jobs '
-  'are not affected. Returns false if there was no such subscription. Errors: JQ001, 22023.';
+comment on function unsubscribe is $comment$
+Deletes a subscription.
+
+Existing jobs are not affected. Returns false if there was no such subscription.
+
+Arguments:
+  pattern: The pattern, exactly as it was passed to `subscribe`.
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.unsubscribe(pattern => 'orders.#', queue => 'emails');
+  -- t
+$comment$;

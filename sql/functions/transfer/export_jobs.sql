@@ -34,8 +34,18 @@ begin
 end
 $$;
 
-comment on function export_jobs is
-  'Returns the settings and the live, dead and done jobs of the given queues (all if null) from '
-  'one snapshot, as lines of JSON for import_jobs. The last line counts the schedules and '
-  'subscriptions, which are not exported. Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to '
-  'a job of a queue that is not exported.';
+comment on function export_jobs is $comment$
+Returns the settings and the live, dead and done jobs of queues, as lines of JSON for `import_jobs`.
+
+All lines come from one snapshot. Schedules and subscriptions are not exported, and the last line
+counts them.
+
+Arguments:
+  queues: The names of the queues. Null exports all queues.
+  options: Reserved. Any key raises JQ005.
+
+Errors: JQ001, JQ005, 22023; JQ004 if a job is linked to a job of a queue that is not exported.
+
+Example:
+  select * from pgq_sql.export_jobs(queues => array['emails']);
+$comment$;

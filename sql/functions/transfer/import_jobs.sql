@@ -69,12 +69,26 @@ begin
 end
 $$;
 
-comment on function import_jobs is
-  'Imports the lines of export_jobs. Pass them in order, in any number of calls within one '
-  'transaction, which cannot commit without the last line. Jobs get new ids. Missing queues are '
-  'created, and existing queues keep their settings and those of their groups. A dead, done or '
-  'claimed job that its queue still has, as after purge_queue, is skipped. The call with the last '
-  'line returns a count for each record type, for existing_queue, for released_job and, if jobs '
-  'were skipped, for existing_job; other calls return no rows. Errors: 22023, which names the '
-  'invalid line; JQ004 if the dedup key or external id of a live job is in use, or a queue has '
-  'another policy; JQ005; 25001 above READ COMMITTED.';
+comment on function import_jobs is $comment$
+Imports the lines of `export_jobs`.
+
+Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
+their groups. A dead, done or claimed job is skipped if its queue still has it, as after
+`purge_queue`.
+
+The call with the last line returns a count for each record type, for `existing_queue`, for
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
+
+Arguments:
+  lines: The next lines of the export, in order. They can be divided among any number of calls in
+    one transaction, which cannot commit without the last line.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
+in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+
+Example:
+  create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
+  select pgq_sql.purge_queue('emails');
+  select * from pgq_sql.import_jobs(lines => (select lines from backup));
+$comment$;

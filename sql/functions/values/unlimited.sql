@@ -10,6 +10,12 @@ immutable
 security definer
 return 1000000000;
 
-comment on function unlimited is
-  'Returns 1000000000, which stands for no limit in group_limit, group_rate_limit and the '
-  'rate_limit of set_group_limits.';
+comment on function unlimited is $comment$
+Returns 1000000000, which stands for no limit on a group.
+
+Pass it as `group_limit`, `group_rate_limit`, or the `rate_limit` of `set_group_limits`.
+
+Example:
+  select pgq_sql.alter_queue('emails', group_limit => pgq_sql.unlimited());
+  -- t
+$comment$;
