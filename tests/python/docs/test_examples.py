@@ -44,36 +44,13 @@ def test_tutorial(conn, database, monkeypatch, tmp_path, pause):
     assert queue_is_empty(conn)
 
 
-def test_enqueue_options(conn, database, monkeypatch):
-    monkeypatch.setenv("PGQ_DSN", database)
-    page = "docs/howto/enqueue.md"
+def test_enqueue_options(conn):
+    run_sql(conn, "docs/howto/enqueue.md", pause=0)
 
-    run_sql(conn, page, pause=0)
-    exec(code(page, "python"), {})
-
-    jobs = conn.execute("select state, attempt from pgq_sql.jobs order by job_id").fetchall()
-    assert jobs == [("ready", 0), ("ready", 2), ("suspended", 0)]
-
-
-def test_limits(conn, database, monkeypatch):
-    monkeypatch.setenv("PGQ_DSN", database)
-    page = "docs/howto/rate-limits.md"
-
-    run_sql(conn, page, pause=0.001)
-    exec(code(page, "python"), {})
-
-    query = "select count(*) from pgq_sql.queue_options where queue = 'webhooks'"
-    assert conn.execute(query).fetchone() == (2,)
-
-
-def test_results(conn, database, monkeypatch):
-    monkeypatch.setenv("PGQ_DSN", database)
-    page = "docs/howto/results.md"
-
-    exec(code(page, "python"), {})
-    run_sql(conn, page, pause=1)
-
-    assert conn.execute("select kept from pgq_sql.get_result(2)").fetchone() == (True,)
+    jobs = conn.execute(
+        "select state, count(*) from pgq_sql.jobs where queue = 'orders' group by 1"
+    )
+    assert dict(jobs) == {"ready": 5, "running": 1, "scheduled": 2, "suspended": 1}
 
 
 @PACES

@@ -1,0 +1,123 @@
+"""Runs the examples of the guides on enqueuing jobs, and checks what their text says."""
+
+from datetime import timedelta
+
+import psycopg
+import pytest
+from sqlalchemy import create_engine
+from sqlalchemy.orm import Session
+
+from pgq_sql import Client
+from pgq_sql.tasks import Tasks
+from pgq_sql.testing import drain, drain_on_wait
+from support.pages import code, run_sql, set_clock
+
+
+@pytest.fixture
+def app(database):
+    """The names that the guides assume."""
+    with Client(database) as client:
+        client.create_queue("default")
+        yield {"client": client, "tasks": Tasks(client), "timedelta": timedelta}
+
+
+def run_python(page, names):
+    exec(code(f"docs/howto/{page}", "python"), names)
+
+
+@pytest.mark.parametrize(
+    "page", ["dedup", "groups", "rate-limits", "results", "schedules", "trees"]
+)
+def test_sql_returns_the_rows_shown(conn, page):
+    run_sql(conn, f"docs/howto/{page}.md", pause=0.001)
+
+
+def test_enqueue_in_python(conn, database, monkeypatch, capsys):
+    monkeypatch.setenv("PGQ_DSN", database)
+    names = {}
+    run_python("enqueue.md", names)
+    with names["client"] as client:
+        drain(client, names["tasks"], reraise=True)
+        orders = [(job.payload["order"], job.attempt) for job in client.claim("orders", "me", 20)]
+
+    receipts = [int(line.split()[-1]) for line in capsys.readouterr().out.splitlines()]
+    assert receipts == [9, 13, 7, 10, 11, 12, 14, 15, 16, 17]
+    assert orders == [(13, 1), (7, 1), (10, 1), (11, 1), (12, 1), (14, 1), (16, 3), (9, 1)]
+
+
+def test_expiry_counts_from_the_run_time_and_ends_a_running_retry(conn, app):
+    client, hour = app["client"], timedelta(hours=1)
+    client.enqueue("default", delay=hour, expires_in=hour, visibility_timeout=9 * hour)
+    set_clock(conn, "clock_timestamp()", 5400)
+    (job,) = client.claim("default", "me")
+    client.retry(job.job_id, job.token)
+    set_clock(conn, "clock_timestamp()", 7000)
+    (job,) = client.claim("default", "me")
+
+    set_clock(conn, "clock_timestamp()", 7300)
+    client.sweep()
+
+    assert client.ack(job.job_id, job.token) == "gone"
+    assert conn.execute("select reason from pgq_sql.dead_jobs").fetchall() == [("expired",)]
+
+
+def test_transactions(conn, database, app):
+    page = "transactions.md#Enqueue in your transaction"
+    conn.execute("create table orders (id int, total int)")
+    app["client"].create_queue("shipping")
+
+    @app["tasks"].task()
+    def send_receipt(order_id: int) -> None: ...
+
+    class Order:
+        id = 8
+
+    class SessionWithoutModels(Session):
+        def add(self, instance): ...
+
+    engine = create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(database))
+    names = {"psycopg": psycopg, "dsn": database, "Session": SessionWithoutModels}
+    run_python(page, app | names | {"engine": engine, "order": Order, "send_receipt": send_receipt})
+    engine.dispose()
+    conn.execute(code(f"docs/howto/{page}", "sql") + "insert into orders values (9, 1)")
+
+    payloads = [row[0] for row in conn.execute("select payload from pgq_sql.jobs order by job_id")]
+    assert payloads == [{"order_id": 7}, {"order": 7}, {"order_id": 8}, {"order": 7}, {"order": 9}]
+
+
+@pytest.mark.parametrize(
+    ("page", "output"),
+    [
+        ("dedup.md", "Hello\n"),
+        ("rate-limits.md", "paid\n"),
+        ("trees.md", "made ['100-cat.png', '800-cat.png']\n"),
+    ],
+)
+def test_tasks_print_what_the_guide_says(app, capsys, page, output):
+    run_python(page, app)
+    if page == "trees.md":
+        app["make_sizes"].enqueue("cat.png")
+
+    drain(app["client"], app["tasks"], with_scheduled=True, reraise=True)
+
+    assert capsys.readouterr().out == output
+
+
+def test_results(app):
+    task, calls = code("docs/howto/results.md", "python").split("\n\n")
+    exec(task, app)
+
+    with drain_on_wait(app["client"], app["tasks"]) as runs:
+        exec(calls, app)
+
+    assert len(runs) == 1
+
+
+def test_schedules(conn, app):
+    app["client"].create_queue("reports")
+    run_python("schedules.md", app)
+
+    app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)
+
+    names = conn.execute("select name from pgq_sql.schedules order by 1").fetchall()
+    assert names == [("delete_carts",), ("hourly",)]
