@@ -3183,9 +3183,13 @@ begin
 end
 $$;
 
-comment on function min_client_version is
-  'Returns the oldest version of the Python package whose calls this schema supports, such as '
-  '0.1.0.';
+comment on function min_client_version is $comment$
+Returns the oldest version of the Python package whose calls this schema supports.
+
+Example:
+  select pgq_sql.min_client_version();
+  -- 0.1.0
+$comment$;
 
 -- schema_version: returns the installed release.
 --
@@ -3205,7 +3209,13 @@ begin
 end
 $$;
 
-comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';
+comment on function schema_version is $comment$
+Returns the installed release of the schema.
+
+Example:
+  select pgq_sql.schema_version();
+  -- 0003
+$comment$;
 
 -- _capabilities: returns the functions and views that each capability may use.
 --
@@ -10173,11 +10183,26 @@ begin
 end
 $$;
 
-comment on function pause_group is
-  'Pauses one group, so that claims return none of its jobs. The pause lasts until the time until, '
-  'for duration, or without either until resume_group. It never shortens an existing pause. '
-  'Running jobs and enqueue are not affected, and the group need not have jobs. Returns false if '
-  'the group was already paused for at least as long, or until has passed. Errors: JQ001, 22023.';
+comment on function pause_group is $comment$
+Pauses one group, so that claims return none of its jobs.
+
+Pass at most one of `until` and `duration`. Without either, the pause lasts until `resume_group`.
+The call never shortens an existing pause. Running jobs and `enqueue` are not affected.
+
+Returns false if the group was already paused for at least as long, or if `until` has passed.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group, 1 to 1000 bytes. It need not have jobs.
+  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
+  duration: How long the pause lasts, 0 to 9007199254740 ms.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_group('emails', 'customer-7', duration => '10 min');
+  -- t
+$comment$;
 
 -- resume_group: ends the pause of a group.
 --
@@ -10213,9 +10238,22 @@ begin
 end
 $$;
 
-comment on function resume_group is
-  'Ends the pause of a group and notifies idle consumers. Returns false if the group was not '
-  'paused. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function resume_group is $comment$
+Ends the pause of a group and notifies idle consumers.
+
+Returns false if the group was not paused.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group to resume.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.pause_group('emails', 'customer-7');
+  select pgq_sql.resume_group('emails', 'customer-7');
+  -- t
+$comment$;
 
 -- set_group_limits: replaces the limits of one group.
 --
@@ -10280,12 +10318,29 @@ begin
 end
 $$;
 
-comment on function set_group_limits is
-  'Replaces the limits of one group. group_limit is 1 to 10000 and rate_limit 1 to 1000000; '
-  'unlimited() exempts the group from either. rate_interval is at least 1 ms. A null argument uses '
-  'the queue''s group_limit, group_rate_limit or group_rate_interval, so a call without limits '
-  'removes those of the group. A pause is not affected. Returns whether anything changed. '
-  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function set_group_limits is $comment$
+Replaces the limits of one group.
+
+A call without limits removes those of the group. A pause is not affected. Returns whether anything
+changed.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group, 1 to 1000 bytes.
+  group_limit: The maximum number of running jobs, 1 to 10000 or `unlimited()`. Null means the
+    queue's `group_limit`.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 1000000 or
+    `unlimited()`. Null means the queue's `group_rate_limit`.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means the queue's
+    `group_rate_interval`.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.set_group_limits(
+    'emails', 'customer-7', group_limit => 5, rate_limit => 100, rate_interval => '1 min');
+  -- t
+$comment$;
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
@@ -15152,18 +15207,39 @@ begin
 end
 $$;
 
-comment on function declare_schedules is
-  'Creates or updates all schedules of an application, and finds those that it declared earlier '
-  'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
-  'Applications with the same name are distinct if both pass queues and have none in common. '
-  'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
-  'payload updated (the list differs from the one in force only in payloads or headers), '
-  'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
-  '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
-  'another replaced less than an hour ago changes nothing, and each schedule that differs is '
-  'refused. After that hour, or with force, the list applies and the outcome is reverted. '
-  'Other payloads or headers do not make a replaced list new. '
-  'Errors: those of schedule; 25001 above READ COMMITTED.';
+comment on function declare_schedules is $comment$
+Creates or updates all schedules of an application, and finds those that it no longer lists.
+
+Returns one row per schedule, in name order, with one of these outcomes:
+
+- `created`, `updated`, `unchanged`: The schedule is as declared.
+- `payload updated`: The list differs from the one in force only in payloads or headers.
+- `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
+- `undeclared`: The application declared the schedule earlier but no longer lists it.
+- `pruned`: The schedule is no longer listed, and was deleted because of `prune`.
+- `refused`: The schedule differs from the list, but another list replaced this one less than an
+  hour ago. The call changes no schedule.
+- `reverted`: A replaced list applies again, after that hour or with `force`.
+
+Other payloads or headers do not make a replaced list new.
+
+Arguments:
+  application: The name of the application, 1 to 200 bytes.
+  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
+    must be distinct.
+  queues: The queues of the application, or null. Applications with the same name are distinct if
+    both pass `queues` and have none in common. The array must not be empty.
+  prune: Whether to delete the schedules that are no longer listed.
+  force: Whether to apply a list that was replaced less than an hour ago.
+
+Errors: JQ001, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select name, outcome
+  from pgq_sql.declare_schedules(
+    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- digest | created
+$comment$;
 
 -- next_runs: previews the run times of a cron expression or interval.
 --
@@ -15207,15 +15283,32 @@ begin
 end
 $$;
 
-comment on function next_runs is
-  'Returns the first n (0 to 1000) times after `after` (default now) at which a schedule would '
-  'run, or no rows if it never would. Pass either cron or every. cron has five fields (minute, '
-  'hour, day of month, month, day of week) with lists, ranges, steps and names, or is @hourly, '
-  '@daily, @weekly, @monthly or @yearly. If both day fields are restricted, either may match. '
-  'The day of month also accepts L (the last day) and LW (the last from Monday to Friday), the day '
-  'of week fri#2 (the second Friday) and friL (the last), and both accept ? for *. timezone is a '
-  'name from pg_timezone_names in any letter case, default UTC. every is an interval counted from '
-  '1970-01-01 UTC. Errors: 22023.';
+comment on function next_runs is $comment$
+Returns the next times at which a schedule would run, or no rows if it never would.
+
+Pass either `cron` or `every`.
+
+A cron expression has five fields: minute, hour, day of month, month and day of week. They accept
+lists, ranges, steps and names. If both day fields are restricted, either may match.
+
+The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
+of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
+
+Arguments:
+  cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
+    UTC. Not allowed with `every`.
+  n: The number of times to return, 0 to 1000.
+  after: The time after which to start, in the years 1970 to 9999. Null means now.
+
+Errors: 22023.
+
+Example:
+  select run_at at time zone 'UTC'
+  from pgq_sql.next_runs('0 8 * * mon', timezone => 'Europe/Berlin', n => 1, after => '2030-01-01');
+  -- 2030-01-07 07:00:00
+$comment$;
 
 -- pause_schedule: stops a schedule from enqueuing jobs until resume_schedule.
 --
@@ -15240,9 +15333,21 @@ begin
 end
 $$;
 
-comment on function pause_schedule is
-  'Stops a schedule from enqueuing jobs. Existing jobs are not affected. Returns false if the '
-  'schedule was already paused. Errors: 22023.';
+comment on function pause_schedule is $comment$
+Stops a schedule from enqueuing jobs until `resume_schedule`.
+
+Existing jobs are not affected. Returns false if the schedule was already paused.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.pause_schedule('digest');
+  -- t
+$comment$;
 
 -- resume_schedule: resumes a paused schedule at its next tick.
 --
@@ -15271,9 +15376,22 @@ begin
 end
 $$;
 
-comment on function resume_schedule is
-  'Resumes a paused schedule at its next tick. Returns false if the schedule was not paused. '
-  'Errors: 22023.';
+comment on function resume_schedule is $comment$
+Resumes a paused schedule at its next tick.
+
+Ticks during the pause do not count as missed. Returns false if the schedule was not paused.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.pause_schedule('digest');
+  select pgq_sql.resume_schedule('digest');
+  -- t
+$comment$;
 
 -- run_schedule: enqueues the job of a schedule now, between its ticks.
 --
@@ -15311,11 +15429,24 @@ begin
 end
 $$;
 
-comment on function run_schedule is
-  'Enqueues the job of a schedule now, even if the schedule is paused. The next tick does not '
-  'move. Returns job_id and the outcome of enqueue, or the previous job and ''overlap'' if overlap '
-  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
-  'JQ001, JQ007, 22023.';
+comment on function run_schedule is $comment$
+Enqueues the job of a schedule now, even if the schedule is paused.
+
+The next tick does not move. The new job becomes the schedule's last job.
+
+Returns `job_id` and the outcome of `enqueue`. If the schedule's `overlap` is `skip` and its
+previous job is unfinished, returns that job and the outcome `overlap` instead.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select outcome from pgq_sql.run_schedule('digest');
+  -- inserted
+$comment$;
 
 -- schedule: creates or replaces a named schedule of recurring jobs.
 --
@@ -15449,15 +15580,51 @@ begin
 end
 $$;
 
-comment on function schedule is
-  'Creates or replaces a named schedule that enqueues a job at each tick. Returns whether anything '
-  'changed. Pass either cron or every. cron and timezone are as in next_runs; the default zone '
-  'is UTC. every is an interval of at least 1 s, counted from 1970-01-01 UTC. Each job gets '
-  'the payload and the headers {"schedule": name, "tick": time}. Job options are as in enqueue. '
-  'misfire selects which missed ticks run: the latest (one, the default), each (all) or none '
-  '(skip). A tick overdue by more than misfire_window is dropped; the default is 2 min with skip, '
-  'otherwise unlimited. overlap is allow (the default), or skip to omit a tick while the previous '
-  'job is unfinished. Errors: JQ001, JQ005, JQ007, 22023.';
+comment on function schedule is $comment$
+Creates or replaces a named schedule that enqueues a job at each tick.
+
+Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
+omitted arguments return to their defaults, and a pause is kept.
+
+The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
+`retry_jitter`, null means the queue's setting.
+
+Arguments:
+  name: The name of the schedule, 1 to 200 bytes.
+  queue: The queue that receives the jobs.
+  cron: A cron expression, as in `next_runs`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  payload: The payload of each job, any JSON value.
+  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
+    `one`.
+  misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
+    min with `skip`, and otherwise no limit.
+  overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
+    `allow`.
+  priority: -32768 to 32767. Higher runs first. Null means 0.
+  max_attempts: The maximum number of attempts, including the first.
+  visibility_timeout: The duration of a lease.
+  expires_in: How long after its run time an unfinished job expires.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  group_key: The group of each job, 1 to 1000 bytes. Null means none.
+  dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
+  headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
+    (the time).
+  options: The options of `enqueue`, except `external_id`, `dedup_aligned` and `dedup_offset`.
+
+Errors: JQ001, JQ005, JQ007, 22023; 40001 above READ COMMITTED if the schedule changed concurrently.
+
+Example:
+  select pgq_sql.schedule(
+    'digest', 'emails', cron => '0 8 * * mon-fri', timezone => 'Europe/Berlin',
+    payload => '{"template": "digest"}', overlap => 'skip');
+  -- t
+$comment$;
 
 -- unschedule: deletes a schedule but not its jobs.
 --
@@ -15485,9 +15652,21 @@ begin
 end
 $$;
 
-comment on function unschedule is
-  'Deletes a schedule. Existing jobs are not affected. Returns false if there was no such '
-  'schedule. Errors: 22023.';
+comment on function unschedule is $comment$
+Deletes a schedule.
+
+Existing jobs are not affected. Returns false if there was no such schedule.
+
+Arguments:
+  name: The name of the schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.unschedule('digest');
+  -- t
+$comment$;
 
 -- _check_pattern: rejects an invalid topic pattern.
 --
@@ -16784,9 +16963,19 @@ begin
 end
 $$;
 
-comment on function blocked_groups is
-  'Returns the dead jobs that block their group (dead_group ''block''), sorted by queue and group. '
-  'Use unblock_group, redrive or discard_dead to unblock a group.';
+comment on function blocked_groups is $comment$
+Returns the dead jobs that block their group, sorted by queue and group.
+
+A dead job blocks its group if the queue's `dead_group` is `block`. Use `unblock_group`, `redrive`
+or `discard_dead` to unblock the group.
+
+Example:
+  select pgq_sql.create_queue('orders', dead_group => 'block');
+  select pgq_sql.enqueue('orders', group_key => 'customer-7');
+  select pgq_sql.dead_letter(job_id, token, 'no stock') from pgq_sql.claim('orders', 'worker-1');
+  select queue, group_key, error from pgq_sql.blocked_groups();
+  -- orders | customer-7 | no stock
+$comment$;
 
 -- discard_dead: deletes dead jobs and unblocks their groups.
 --
@@ -16825,9 +17014,22 @@ begin
 end
 $$;
 
-comment on function discard_dead is
-  'Permanently deletes the given dead jobs, or the oldest n dead jobs of a queue (all if n is '
-  'null). The call is atomic. Returns the number deleted. Errors: JQ001, JQ003, 22023.';
+comment on function discard_dead is $comment$
+Permanently deletes dead jobs.
+
+Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+Arguments:
+  dead_ids: The jobs to delete. Each must be dead.
+  queue: The queue whose dead jobs to delete, oldest first.
+  n: The maximum number of jobs of `queue`, at least 0. Null means all. Not allowed with `dead_ids`.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select pgq_sql.discard_dead(dead_ids => array[3]);
+  -- 1
+$comment$;
 
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
@@ -16916,11 +17118,28 @@ begin
 end
 $$;
 
-comment on function redrive is
-  'Requeues the given dead jobs, or the oldest n dead jobs of a queue (all if n is null). Each job '
-  'keeps its id, restarts its attempts, increments redrives and loses its dedup key. The call is '
-  'atomic; with dry_run it changes nothing. Returns one row per job: ordinal (from 1), job_id and '
-  'the outcome ''redriven''. Errors: JQ001, JQ003, 22023.';
+comment on function redrive is $comment$
+Returns dead jobs to their queues.
+
+Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
+`redrives` and loses its dedup key. The other dead members of its tree are redriven with it. The
+call is atomic.
+
+Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+Arguments:
+  dead_ids: The jobs to redrive. Each must be dead.
+  queue: The queue whose dead jobs to redrive, oldest first.
+  n: How many dead jobs of `queue` to select, at least 0. Null means all. Not allowed with
+    `dead_ids`.
+  dry_run: Whether to return the rows without changing anything.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.redrive(queue => 'emails', n => 100);
+  -- 3 | redriven
+$comment$;
 
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
@@ -17026,12 +17245,29 @@ begin
 end
 $$;
 
-comment on function redrive_queue is
-  'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
-  'a new job in its original queue, with the steps, waits and signals of the dead job and the '
-  'signals sent to the dead letter. The call is atomic; with dry_run it changes nothing. Returns '
-  'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
-  'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';
+comment on function redrive_queue is $comment$
+Replays the ready dead letters of a dead-letter queue.
+
+Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
+the signals sent to the dead letter. The call is atomic. If a dead letter causes an error, the
+error's DETAIL names it.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
+
+Arguments:
+  dead_letter_queue: The queue that holds the dead letters.
+  n: How many to replay, in run order. At least 0. Null means all.
+  dry_run: Whether to return the rows without changing anything. `job_id` is then null.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select ordinal, queue from pgq_sql.redrive_queue('failures');
+  -- 1 | emails
+$comment$;
 
 -- unblock_group: unblocks a group that is blocked by dead jobs.
 --
@@ -17073,9 +17309,25 @@ begin
 end
 $$;
 
-comment on function unblock_group is
-  'Unblocks a group that is blocked by dead jobs (dead_group ''block''). The jobs remain dead. '
-  'Returns the number of jobs that blocked the group. Errors: JQ001, 22023.';
+comment on function unblock_group is $comment$
+Unblocks a group that is blocked by dead jobs.
+
+A dead job blocks its group if the queue's `dead_group` is `block`. The jobs remain dead. Returns
+the number of jobs that blocked the group.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group to unblock.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('orders', dead_group => 'block');
+  select pgq_sql.enqueue('orders', group_key => 'customer-7');
+  select pgq_sql.dead_letter(job_id, token, 'no stock') from pgq_sql.claim('orders', 'worker-1');
+  select pgq_sql.unblock_group('orders', 'customer-7');
+  -- 1
+$comment$;
 
 -- _apply_queue_settings: applies and validates changes to the settings of a queue.
 --
@@ -17794,13 +18046,47 @@ begin
 end
 $$;
 
-comment on function alter_queue is
-  'Changes the settings of a queue; see create_queue. A null argument leaves its setting '
-  'unchanged. reset lists settings to restore to their defaults, as in reset => ''{expires_in}''. '
-  'A key of options is removed if reset lists it or its value is JSON null. '
-  'Existing jobs keep the settings they were enqueued with, but notify, keep_dead and '
-  'dead_letter_queue apply immediately. Returns whether anything changed. Errors: JQ001, JQ004, '
-  'JQ005, 22023; 25001 if dead_letter_queue is given above READ COMMITTED.';
+comment on function alter_queue is $comment$
+Changes the settings of a queue.
+
+Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
+defaults are those of `create_queue`.
+
+Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
+`dead_letter_queue` apply immediately.
+
+Arguments:
+  queue: The name of the queue.
+  max_attempts: The maximum number of attempts of a job, including the first.
+  visibility_timeout: The duration of a lease.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  expires_in: How long after its run time an unfinished job expires.
+  keep_done: How long done and cancelled jobs are kept.
+  keep_dead: How long dead jobs are kept.
+  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
+    to this queue.
+  policy: The limit on jobs per dedup key.
+  max_running: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  group_limit: The maximum number of running jobs per group.
+  dead_group: What a dead job does to its group: `skip` or `block`.
+  notify: Whether idle consumers are notified of new jobs.
+  max_payload: The maximum size of a payload in bytes of JSON text.
+  reset: The names of settings to restore to their defaults, and of options to remove.
+  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
+    option.
+
+Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
+  -- t
+$comment$;
 
 -- cancel: cancels a job, even if it is running.
 --
@@ -17835,11 +18121,24 @@ begin
 end
 $$;
 
-comment on function cancel is
-  'Cancels a job, and with cascade its descendants. If the job is running, its next heartbeat or '
-  'ack returns ''gone''. Returns ''cancelled'', ''gone'' if there is no such live job, or ''has '
-  'children'' without changing anything if it has unfinished children and cascade is false. '
-  'Errors: 22023.';
+comment on function cancel is $comment$
+Cancels a job, even if it is running.
+
+Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
+nothing if the job has unfinished children and `cascade` is false.
+
+If the job is running, its next `heartbeat` or `ack` returns `gone`.
+
+Arguments:
+  job_id: The job to cancel.
+  cascade: Whether to cancel its descendants too.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  -- cancelled
+$comment$;
 
 -- cancel_tree: cancels the whole tree that a job belongs to.
 --
@@ -17871,9 +18170,21 @@ begin
 end
 $$;
 
-comment on function cancel_tree is
-  'Cancels all live jobs, including running ones, in the tree that the job belongs to. Returns the '
-  'number cancelled, or 0 if there is no such live job. Errors: 22023.';
+comment on function cancel_tree is $comment$
+Cancels all live jobs of a tree, including running ones.
+
+Returns the number of jobs cancelled, or 0 if there is no such live job.
+
+Arguments:
+  job_id: Any live job of the tree.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.cancel_tree(job_id => 2);
+  -- 2
+$comment$;
 
 -- create_queue: creates a queue if it does not exist.
 --
@@ -17949,16 +18260,58 @@ begin
 end
 $$;
 
-comment on function create_queue is
-  'Creates a queue. Returns false and changes nothing if it already exists. The name has 1 to 100 '
-  'ASCII letters, digits or the characters _ - . : / and must not start with "pgq.". The view '
-  'queues describes the settings. Defaults: max_attempts 5, visibility_timeout 30 s, retry_backoff '
-  'exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, retry_jitter [0.8,1.2], '
-  'expires_in none, keep_done 0 (no history), keep_dead 14 days, dead_letter_queue none (dead jobs '
-  'go to dead_jobs), policy standard, max_running none, rate_limit none, rate_interval 1 s, '
-  'group_limit 1, dead_group skip, notify true, max_payload 1048576 bytes. The view '
-  'queue_options describes the keys of options, as in {"max_backlog": 1000}. Errors: 22023, '
-  'JQ001, JQ005; 25001 if dead_letter_queue is given above READ COMMITTED.';
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
 
 -- dead_letter_job: dead-letters a job that is not running, and its descendants.
 --
@@ -17993,11 +18346,24 @@ begin
 end
 $$;
 
-comment on function dead_letter_job is
-  'Dead-letters a ready, scheduled, waiting or suspended job without a claim. The effects on its '
-  'group, tree and dedup key are those of dead_letter. A null error keeps the job''s last error. '
-  'Returns ''dead'', ''running'' without changing anything, or ''gone'' if there is no such live '
-  'job. A job with an expired lease counts as running until it is swept. Errors: 22023.';
+comment on function dead_letter_job is $comment$
+Dead-letters a ready, scheduled, waiting or suspended job without a claim.
+
+The effects on the job's group, tree and dedup key are those of `dead_letter`.
+
+Returns `dead`, or `gone` if there is no such live job. Returns `running` and changes nothing if the
+job is running. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to dead-letter.
+  error: The error to record. Null keeps the job's last error.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'the account was closed');
+  -- dead
+$comment$;
 
 -- discard_done: deletes a done or cancelled job and its error history.
 --
@@ -18024,11 +18390,23 @@ begin
 end
 $$;
 
-comment on function discard_done is
-  'Permanently deletes a done or cancelled job, with its result and error history. An open dedup '
-  'window stays open, and a live parent can still read the result. Returns ''discarded''; '
-  '''live'' or ''dead'' without changing anything; or ''gone'' if the job is not stored. Errors: '
-  '22023.';
+comment on function discard_done is $comment$
+Permanently deletes a done or cancelled job, with its result and error history.
+
+An open dedup window stays open, and a live parent can still read the result.
+
+Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead` and changes
+nothing if the job is in that state.
+
+Arguments:
+  job_id: The job to delete.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.discard_done(job_id => 4);
+  -- discarded
+$comment$;
 
 -- drop_queue: drops a queue, and with force its live jobs.
 --
@@ -18094,11 +18472,23 @@ begin
 end
 $$;
 
-comment on function drop_queue is
-  'Drops a queue and its subscriptions. The queue must have no live jobs unless force is true, '
-  'which deletes them, including running ones. Dead and done jobs remain until their retention '
-  'ends. Returns the number of jobs deleted. Errors: JQ001, JQ004, 22023; 25001 above READ '
-  'COMMITTED.';
+comment on function drop_queue is $comment$
+Drops a queue and its subscriptions.
+
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
+queue cannot be dropped while it is the `dead_letter_queue` of another.
+
+Arguments:
+  queue: The name of the queue.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have
+    none.
+
+Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.drop_queue('emails', force => true);
+  -- 2
+$comment$;
 
 -- pause_children: suspends the children of a job.
 --
@@ -18137,9 +18527,21 @@ begin
 end
 $$;
 
-comment on function pause_children is
-  'Suspends the children of a job that are not running, until resume_children or resume. Returns '
-  'the number suspended. Errors: 22023.';
+comment on function pause_children is $comment$
+Suspends the children of a job that are not running.
+
+They stay suspended until `resume_children` or `resume`. Returns the number suspended.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  -- 1
+$comment$;
 
 -- pause_queue: stops claims from a queue until resume_queue.
 --
@@ -18164,9 +18566,20 @@ begin
 end
 $$;
 
-comment on function pause_queue is
-  'Pauses a queue, so that claims return no jobs. Running jobs and enqueue are not affected. '
-  'Returns false if the queue was already paused. Errors: JQ001, 22023.';
+comment on function pause_queue is $comment$
+Pauses a queue, so that claims return no jobs until `resume_queue`.
+
+Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  -- t
+$comment$;
 
 -- promote: makes a scheduled job ready now.
 --
@@ -18214,10 +18627,22 @@ begin
 end
 $$;
 
-comment on function promote is
-  'Makes a job that is waiting for its run time or retry ready now. Returns ''promoted'', or the '
-  'job''s state if it was not scheduled: ''ready'', ''waiting'', ''running'', ''suspended'' or '
-  '''gone''. A job with an expired lease counts as running until it is swept. Errors: 22023.';
+comment on function promote is $comment$
+Makes a job that is waiting for its run time or retry ready now.
+
+Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
+`suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The scheduled job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  select pgq_sql.promote(job_id => 2);
+  -- promoted
+$comment$;
 
 -- purge_queue: deletes all jobs of a queue that are not running.
 --
@@ -18237,9 +18662,21 @@ begin
 end
 $$;
 
-comment on function purge_queue is
-  'Deletes all live jobs of a queue that are not running, including those with an expired lease. '
-  'They are not kept as done or dead jobs. Returns the number deleted. Errors: JQ001, 22023.';
+comment on function purge_queue is $comment$
+Deletes all live jobs of a queue that are not running.
+
+This includes jobs with an expired lease. The jobs are not kept as done or dead jobs. Returns the
+number deleted.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_queue('emails');
+  -- 1
+$comment$;
 
 -- release_dedup_key: frees a dedup key without changing the job that holds it.
 --
@@ -18280,10 +18717,23 @@ begin
 end
 $$;
 
-comment on function release_dedup_key is
-  'Frees a dedup key and ends its window, so that the next enqueue with the key inserts a job. '
-  'The job that held the key is not changed. Returns false if the key was not held. Errors: '
-  'JQ001, 22023.';
+comment on function release_dedup_key is $comment$
+Frees a dedup key and ends its window.
+
+The next `enqueue` with the key inserts a job. The job that held the key is not changed. Returns
+false if the key was not held.
+
+Arguments:
+  queue: The name of the queue.
+  dedup_key: The key to free.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', dedup_key => 'digest:42', dedup_for => '1 day');
+  select pgq_sql.release_dedup_key('emails', 'digest:42');
+  -- t
+$comment$;
 
 -- reprioritize: changes the priority of a job that is not running.
 --
@@ -18344,11 +18794,24 @@ begin
 end
 $$;
 
-comment on function reprioritize is
-  'Changes the priority of a job that is not running. A ready job goes behind the ready jobs of '
-  'its new priority. Returns ''reprioritized'', or the job''s state if nothing changed: '
-  '''running'', ''ready'', ''scheduled'', ''waiting'', ''suspended'' or ''gone''. A job with an '
-  'expired lease counts as running until it is swept. Errors: 22023.';
+comment on function reprioritize is $comment$
+Changes the priority of a job that is not running.
+
+A ready job goes behind the ready jobs of its new priority.
+
+Returns `reprioritized`, or the job's state if nothing changed: `running`, `ready`, `scheduled`,
+`waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to change.
+  priority: The new priority, -32768 to 32767. Higher runs first.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reprioritize(job_id => 2, priority => 10);
+  -- reprioritized
+$comment$;
 
 -- reschedule: changes the run time of a job that is not running.
 --
@@ -18393,13 +18856,27 @@ begin
 end
 $$;
 
-comment on function reschedule is
-  'Moves a job that is not running to run_at, or to delay from now. Pass exactly one of them. A '
-  'past time means now, and does not change a job that is already due. The job''s expires_in '
-  'counts from the new time. A job that is suspended or waits for another job stays so. A job that '
-  'holds a slot of its group keeps it; any other joins its group at the new time. Returns '
-  '''rescheduled'', ''running'' or ''gone''. A job with an expired lease counts as running until '
-  'it is swept. Errors: 22023.';
+comment on function reschedule is $comment$
+Changes the run time of a job that is not running.
+
+Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
+that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
+any other joins its group at the new time.
+
+Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
+is swept.
+
+Arguments:
+  job_id: The job to change.
+  run_at: The new run time. A past time means now, and does not change a job that is already due.
+  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  -- rescheduled
+$comment$;
 
 -- restore_job: moves a cancelled job from history back to its queue.
 --
@@ -18452,13 +18929,26 @@ begin
 end
 $$;
 
-comment on function restore_job is
-  'Returns a cancelled job from done_jobs to its queue, with the same id, settings and dedup key '
-  'and no attempts used. Returns ''restored'', or ''suspended'' if the job had children or unmet '
-  'dependencies: it no longer waits for them, so it runs only after resume. Changes nothing and '
-  'returns ''duplicate'' if another job holds its dedup key, ''live'', ''dead'' or ''done'' if it '
-  'is not cancelled, and ''gone'' if it is not stored. Errors: JQ001, JQ003 (its parent has '
-  'ended), 22023.';
+comment on function restore_job is $comment$
+Returns a cancelled job from `done_jobs` to its queue.
+
+The job has the same id, settings and dedup key, and no attempts used. The function returns
+`restored`, or `suspended` if the job had children or unmet dependencies. Such a job no longer waits
+for them, so it runs only after `resume`.
+
+The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
+`done` if the job is not cancelled; and `gone` if it is not stored.
+
+Arguments:
+  job_id: The cancelled job.
+
+Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  select pgq_sql.restore_job(job_id => 2);
+  -- restored
+$comment$;
 
 -- resume: resumes a suspended job.
 --
@@ -18507,10 +18997,22 @@ begin
 end
 $$;
 
-comment on function resume is
-  'Resumes a suspended job at its original run time, or now if that has passed. Returns '
-  '''resumed'', or the job''s state if it was not suspended: ''ready'', ''scheduled'', '
-  '''waiting'', ''running'' or ''gone''. Errors: 22023.';
+comment on function resume is $comment$
+Resumes a suspended job at its original run time, or now if that has passed.
+
+Returns `resumed`, or the job's state if it was not suspended: `ready`, `scheduled`, `waiting`,
+`running` or `gone`.
+
+Arguments:
+  job_id: The suspended job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  select pgq_sql.resume(job_id => 2);
+  -- resumed
+$comment$;
 
 -- resume_children: resumes the suspended children of a job.
 --
@@ -18547,9 +19049,22 @@ begin
 end
 $$;
 
-comment on function resume_children is
-  'Resumes the suspended children of a job, including those suspended individually. Returns the '
-  'number resumed. Errors: 22023.';
+comment on function resume_children is $comment$
+Resumes the suspended children of a job, including those suspended individually.
+
+Returns the number resumed.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  select pgq_sql.resume_children(job_id => 2);
+  -- 1
+$comment$;
 
 -- resume_queue: resumes a paused queue.
 --
@@ -18577,9 +19092,21 @@ begin
 end
 $$;
 
-comment on function resume_queue is
-  'Resumes a paused queue and notifies idle consumers. Returns false if the queue was not paused. '
-  'Errors: JQ001, 22023.';
+comment on function resume_queue is $comment$
+Resumes a paused queue and notifies idle consumers.
+
+Returns false if the queue was not paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select pgq_sql.resume_queue('emails');
+  -- t
+$comment$;
 
 -- suspend: prevents a job from being claimed until resume.
 --
@@ -18614,10 +19141,21 @@ begin
 end
 $$;
 
-comment on function suspend is
-  'Prevents a job from being claimed until resume. The job can still expire. Returns ''suspended'' '
-  '(also if it already was), ''running'' or ''gone''. A job with an expired lease counts as '
-  'running until it is swept. Errors: 22023.';
+comment on function suspend is $comment$
+Prevents a job from being claimed until `resume`.
+
+The job can still expire. Returns `suspended` (also if it already was), `running` or `gone`. A job
+with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to suspend.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  -- suspended
+$comment$;
 
 -- _count_by_error: counts the latest dead jobs and dead letters that match a filter, by
 -- their last error.
@@ -19289,9 +19827,21 @@ begin
 end
 $$;
 
-comment on function child_counts is
-  'Returns one row of counts for each given job that has children. unfinished includes suspended '
-  'children. Errors: 22023.';
+comment on function child_counts is $comment$
+Counts the children of jobs by state.
+
+Returns one row for each given job that has children. `unfinished` includes suspended children.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;
 
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
@@ -19320,13 +19870,25 @@ begin
 end
 $$;
 
-comment on function count_dead_by_error is
-  'Counts dead jobs by the queue in which they died (origin), reason and pattern, most frequent '
-  'first. pattern is the message of the last error, with # for ids and numbers, and job_id is an '
-  'example. Rows with a dead_letter_queue count the dead letters there. `queue` selects an origin '
-  'or a dead-letter queue. Reads the latest `bound` dead jobs of each queue and jobs of each '
-  'dead-letter queue; at that limit, count is a lower bound and exact is false. Errors: JQ001, '
-  '22023.';
+comment on function count_dead_by_error is $comment$
+Counts dead jobs by their last error, most frequent first.
+
+Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
+died. `pattern` is the message of the last error, with `#` for ids and numbers, and `job_id` is an
+example. Rows with a `dead_letter_queue` count the dead letters there.
+
+Arguments:
+  queue: An origin or a dead-letter queue. Null means all queues.
+  bound: How many of the latest dead jobs of each queue, and jobs of each dead-letter queue, to
+    read. At least 1. At this limit, `count` is a lower bound and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'no user 42');
+  select origin, count from pgq_sql.count_dead_by_error('emails') where pattern = 'no user #';
+  -- emails | 1
+$comment$;
 
 -- count_dead_letters: counts each queue's jobs that are now in its dead-letter queue.
 --
@@ -19371,11 +19933,25 @@ begin
 end
 $$;
 
-comment on function count_dead_letters is
-  'Returns a row for each queue that has a dead-letter queue, or only for `queue`: its name '
-  '(origin) and the number of its dead letters that are live jobs there. Reads at most `bound` '
-  'jobs of each dead-letter queue; at that limit, count is a lower bound and exact is false. '
-  'Errors: JQ001, 22023.';
+comment on function count_dead_letters is $comment$
+Counts each queue's dead letters that are live jobs in its dead-letter queue.
+
+Returns one row for each queue that has a dead-letter queue. `origin` is the name of the queue.
+
+Arguments:
+  queue: The origin to count. Null means all queues.
+  bound: How many jobs of each dead-letter queue to read, at least 1. At this limit, `count` is a
+    lower bound and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select origin, dead_letter_queue, count from pgq_sql.count_dead_letters();
+  -- emails | failures | 1
+$comment$;
 
 -- count_jobs: counts jobs by queue and state.
 --
@@ -19409,9 +19985,22 @@ begin
 end
 $$;
 
-comment on function count_jobs is
-  'Returns the exact number of jobs for each queue and state that has any. Reads every job it '
-  'counts; use queue_stats for frequent polling. Errors: JQ001, 22023.';
+comment on function count_jobs is $comment$
+Returns the exact number of jobs for each queue and state that has any.
+
+It reads every job that it counts, so use `queue_stats` for frequent polling.
+
+Arguments:
+  queue: The queue to count. Null means all queues.
+  state: `ready`, `scheduled`, `waiting`, `suspended`, `running`, `dead`, `done` or `cancelled`.
+    Null means all states.
+
+Errors: JQ001, 22023.
+
+Example:
+  select * from pgq_sql.count_jobs('emails', state => 'ready');
+  -- emails | ready | 1
+$comment$;
 
 -- count_matching: counts the jobs that match a filter.
 --
@@ -19434,9 +20023,19 @@ begin
 end
 $$;
 
-comment on function count_matching is
-  'Returns the number of jobs that match a filter; see find_jobs. If bound is given, it stops '
-  'counting at that number. Errors: JQ001, JQ005, 22023.';
+comment on function count_matching is $comment$
+Returns the number of jobs that match a filter.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`.
+  bound: The number at which to stop counting, at least 0. Null means no limit.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.count_matching('{"queue": "emails", "state": ["ready", "running"]}');
+  -- 2
+$comment$;
 
 -- count_matching_by_error: counts the latest dead jobs and dead letters that match a filter, by
 -- their last error.
@@ -19465,10 +20064,23 @@ begin
 end
 $$;
 
-comment on function count_matching_by_error is
-  'Like count_dead_by_error, but counts only the jobs that match a filter; see find_jobs. The key '
-  'queue selects an origin or a dead-letter queue. `bound` limits the jobs that are read, whether '
-  'or not they match. Errors: JQ001, JQ005, 22023.';
+comment on function count_matching_by_error is $comment$
+Counts the dead jobs that match a filter by their last error.
+
+Returns rows like those of `count_dead_by_error`.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`. The key `queue` selects an origin or a dead-letter
+    queue.
+  bound: As in `count_dead_by_error`. It limits the jobs that are read, whether or not they match.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'no user 42');
+  select pattern, count from pgq_sql.count_matching_by_error('{"error_has": "no user"}');
+  -- no user # | 1
+$comment$;
 
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
 --
@@ -19495,19 +20107,35 @@ begin
 end
 $$;
 
-comment on function find_jobs is
-  'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
-  'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
-  'ids (an array of at most 1,000), parent_id, external_id, '
-  'error_pattern and reason (of a dead job or dead letter, as count_dead_by_error returns them; '
-  'the empty pattern stands for null), '
-  'task (the header of that name, or a dead letter''s original one), '
-  'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
-  'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
-  'since the enqueue). Unknown keys and null values are rejected. '
-  'Only this function also accepts the key order. If it is "descending" instead of "ascending", '
-  'the highest id comes first, and the ids are less than `after` unless that is 0. '
-  'Errors: JQ001, JQ005, 22023.';
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
+$comment$;
 
 -- get_external_ids: returns the external ids of a job.
 --
@@ -19544,9 +20172,22 @@ begin
 end
 $$;
 
-comment on function get_external_ids is
-  'Returns the external ids of a stored job, sorted. A job has several if calls with different '
-  'external ids shared its dedup key. Errors: 22023.';
+comment on function get_external_ids is $comment$
+Returns the external ids of a stored job, sorted.
+
+A job has several if calls with different external ids shared its dedup key.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  -- 5
+  select pgq_sql.get_external_ids(job_id => 5);
+  -- {order-42}
+$comment$;
 
 -- get_job: returns one live, dead or done job.
 --
@@ -19574,10 +20215,21 @@ begin
 end
 $$;
 
-comment on function get_job is
-  'Returns a live, dead or done job as a row of all_jobs, or no row if the job is no longer '
-  'stored. Options include the queue''s defaults; retry options are not kept for done jobs. '
-  'Errors: 22023.';
+comment on function get_job is $comment$
+Returns a live, dead or done job as a row of `all_jobs`.
+
+Returns no row if the job is no longer stored. The job's options include the queue's defaults. Retry
+options are not kept for done jobs.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select queue, state, worker from pgq_sql.get_job(job_id => 1);
+  -- emails | running | worker-1
+$comment$;
 
 -- get_job_by_external_id: returns the job that an external id of a queue names.
 --
@@ -19601,10 +20253,23 @@ begin
 end
 $$;
 
-comment on function get_job_by_external_id is
-  'Returns the live, dead or done job that was enqueued with the option external_id, as get_job '
-  'does. If the job went to a dead-letter queue, returns its dead letter, and after redrive_queue '
-  'the new job. Errors: JQ001, 22023.';
+comment on function get_job_by_external_id is $comment$
+Returns the live, dead or done job that has an external id, as `get_job` does.
+
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
+job.
+
+Arguments:
+  queue: The queue into which the job was enqueued.
+  external_id: The option `external_id` that was passed to `enqueue`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  select state from pgq_sql.get_job_by_external_id('emails', 'order-42');
+  -- ready
+$comment$;
 
 -- get_job_errors: returns the error history of one job.
 --
@@ -19640,10 +20305,22 @@ begin
 end
 $$;
 
-comment on function get_job_errors is
-  'Returns the rows of job_errors for a job, oldest first. If the job failed and went to a '
-  'dead-letter queue, returns those of its dead letter, or of the job that replayed the dead '
-  'letter. Errors: 22023.';
+comment on function get_job_errors is $comment$
+Returns the rows of `job_errors` for a job, oldest first.
+
+If the job failed and went to a dead-letter queue, returns those of its dead letter, or of the job
+that replayed the dead letter.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  select attempt, error from pgq_sql.get_job_errors(job_id => 1);
+  -- 1 | connection refused
+$comment$;
 
 -- get_keep_dead: returns the keep_dead that a job was enqueued with.
 --
@@ -19676,10 +20353,23 @@ begin
 end
 $$;
 
-comment on function get_keep_dead is
-  'Returns the option keep_dead of a live, dead or cancelled job. The longest duration, '
-  '9007199254740 ms, means forever. Returns null if the queue''s setting applies, and for a job '
-  'that is done or no longer stored. Errors: 22023.';
+comment on function get_keep_dead is $comment$
+Returns the option `keep_dead` of a live, dead or cancelled job.
+
+The longest duration, 9007199254740 ms, means forever. Returns null if the queue's setting applies,
+and for a job that is done or no longer stored.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"keep_dead": "1 hour"}');
+  -- 5
+  select pgq_sql.get_keep_dead(job_id => 5);
+  -- 01:00:00
+$comment$;
 
 -- get_progress: returns the progress of a job.
 --
@@ -19698,9 +20388,21 @@ begin
 end
 $$;
 
-comment on function get_progress is
-  'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
-  'attempt. Returns null if there is none or the job does not exist.';
+comment on function get_progress is $comment$
+Returns the progress that `heartbeat` last stored for a job, in any attempt.
+
+Returns null if there is none or the job does not exist.
+
+Arguments:
+  job_id: A live, dead or retained job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.heartbeat(job_id => 1, token => 1, progress => '{"sent": 40}');
+  select pgq_sql.get_progress(job_id => 1);
+  -- {"sent": 40}
+$comment$;
 
 -- get_result: returns whether and how a job has ended.
 --
@@ -19746,13 +20448,25 @@ begin
 end
 $$;
 
-comment on function get_result is
-  'Returns whether and how a job has ended, or no row if it is not stored. state is live, done, '
-  'cancelled or dead. kept is false for a live job without keep_done, whose result will be '
-  'discarded, and for a done job that was acked without a result. '
-  'A done job has result, and a dead job has reason and error. A job that went to a '
-  'dead-letter queue is dead, and has reason and letter_id while its dead letter is stored. '
-  'Errors: 22023.';
+comment on function get_result is $comment$
+Returns whether and how a job has ended, or no row if it is not stored.
+
+`state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
+`reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
+`letter_id` while its dead letter is stored.
+
+`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+job that was acked without a result.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select state, result from pgq_sql.get_result(job_id => 4);
+  -- done | {"sent": true}
+$comment$;
 
 -- get_started_at: returns when the last attempt of a job started.
 --
@@ -19786,13 +20500,25 @@ begin
 end
 $$;
 
-comment on function get_started_at is
-  'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
-  'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
-  'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
-  'imported or moved dead job, for a popped job, possibly in a queue where claims pass their own '
-  'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
-  'up to a minute after it. Errors: 22023.';
+comment on function get_started_at is $comment$
+Returns when the current or last attempt of a job started.
+
+This is the time of the claim that started the current attempt, or the attempt in which a dead, done
+or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
+waiting, or is no longer stored.
+
+Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
+job that was due before the upgrade to release 0003 or up to a minute after it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
+$comment$;
 
 -- list_jobs: returns a page of jobs in id order.
 --
@@ -19823,9 +20549,25 @@ begin
 end
 $$;
 
-comment on function list_jobs is
-  'Returns up to n rows of all_jobs with an id greater than `after`, in id order. A null filter '
-  'matches every job. payload_has tests the payload with @>. Errors: JQ001, 22023.';
+comment on function list_jobs is $comment$
+Returns a page of the rows of `all_jobs`, in id order.
+
+`find_jobs` accepts more conditions.
+
+Arguments:
+  queue: The queue of the jobs. Null means any queue.
+  state: The state of the jobs, as in `count_jobs`. Null means any state.
+  worker: The worker label of the jobs. Null matches every job.
+  payload_has: JSON that the payload contains, tested with `@>`. Null means any payload.
+  after: Only jobs with a greater id are returned. Pass the last id of the previous page.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, 22023.
+
+Example:
+  select job_id, worker from pgq_sql.list_jobs('emails', state => 'running');
+  -- 1 | worker-1
+$comment$;
 
 -- queue_stats: returns the statistics of a queue at a bounded cost.
 --
@@ -19958,11 +20700,23 @@ begin
 end
 $$;
 
-comment on function queue_stats is
-  'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
-  'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
-  'Jobs that wait for the end of a group''s pause or for its rate count as waiting. '
-  'count_dead_letters counts the jobs that went to a dead-letter queue. Errors: JQ001, 22023.';
+comment on function queue_stats is $comment$
+Returns the statistics of a queue as one row of `queue_state`.
+
+Jobs that wait for the end of a group's pause or for its rate count as waiting. Use
+`count_dead_letters` for the jobs that went to a dead-letter queue.
+
+Arguments:
+  queue: The name of the queue.
+  bound: How many rows each count may read per priority, at least 1. A count that reaches this limit
+    is a lower bound, and `exact` is then false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select ready, running, dead, exact from pgq_sql.queue_stats('emails');
+  -- 1 | 1 | 1 | t
+$comment$;
 
 -- retry_window: returns how long a queue keeps retrying a job that always fails.
 --
@@ -20011,12 +20765,25 @@ begin
 end
 $$;
 
-comment on function retry_window is
-  'Returns one row with the time from the first attempt of a job to its death, if every attempt '
-  'starts when it is due and fails at once. This is the sum of the retry delays under the queue''s '
-  'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
-  'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
-  'JQ001, 22023.';
+comment on function retry_window is $comment$
+Returns how long a queue keeps retrying a job that always fails.
+
+This is the time from the first attempt to the job's death, if every attempt starts when it is due
+and fails at once. The row has the sum of the retry delays under the queue's current settings, with
+the lowest, the mean and the highest jitter.
+
+Each value is limited to `expires_in` and to 9007199254740 ms. Above 1000 attempts, the sum is
+accurate to 1%.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select shortest, mean, longest from pgq_sql.retry_window('emails');
+  -- 00:00:06 | 00:00:07.5 | 00:00:09
+$comment$;
 
 -- shard_number: returns the number of the range from which this installation takes job ids.
 --
@@ -20037,9 +20804,16 @@ begin
 end
 $$;
 
-comment on function shard_number is
-  'Returns the shard number of this installation, which equals job_id >> 46 for each of its jobs. '
-  'It is 0 unless set_shard has changed it.';
+comment on function shard_number is $comment$
+Returns the shard number of this installation.
+
+It is 0 unless `set_shard` has changed it, and equals `job_id >> 46` for each job of the
+installation.
+
+Example:
+  select pgq_sql.shard_number();
+  -- 0
+$comment$;
 
 -- _add_to_series: adds figures to a queue's time series. Their keys are columns of queue_minute.
 --
@@ -20861,10 +21635,21 @@ begin
 end
 $$;
 
-comment on function grant_access is
-  'Grants a capability to an existing role: producer (enqueue), worker (claim, settle, sweep), '
-  'observer (inspect) or admin (manage queues, jobs and dead letters; sweep; inspect). A role may '
-  'have several. Only the owner may call this. Errors: 22023; 25001 above READ COMMITTED.';
+comment on function grant_access is $comment$
+Grants a capability to a role.
+
+A role may have several capabilities. Only the owner of the schema may call this function.
+
+Arguments:
+  role: An existing role other than the owner. The name is case-sensitive.
+  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect) or `admin`
+    (manage queues, jobs and dead letters; sweep; inspect).
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.grant_access('pg_monitor', 'observer');
+$comment$;
 
 -- revoke_access: revokes a capability from a role.
 --
@@ -20897,9 +21682,20 @@ begin
 end
 $$;
 
-comment on function revoke_access is
-  'Revokes a capability from a role. Does nothing if the role does not have it. Only the owner may '
-  'call this. Errors: 22023; 25001 above READ COMMITTED.';
+comment on function revoke_access is $comment$
+Revokes a capability from a role.
+
+Does nothing if the role does not have it. Only the owner of the schema may call this function.
+
+Arguments:
+  role: An existing role other than the owner. The name is case-sensitive.
+  capability: `producer`, `worker`, `observer` or `admin`.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.revoke_access('pg_monitor', 'observer');
+$comment$;
 
 -- _required_privileges: returns the privileges that the recorded capabilities call for.
 --
@@ -21270,17 +22066,32 @@ begin
 end
 $$;
 
-comment on function change_jobs is
-  'Applies an action (cancel, promote, reschedule, suspend, resume, redrive or discard) to the '
-  'next n jobs that match a filter; see find_jobs. The filter must not be empty. For reschedule, '
-  'add the key new_run_at or new_delay to it. '
-  'Returns one row per job, in '
-  'id order, including other members of a tree that is cancelled or redriven. The outcome is '
-  '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
-  'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '
-  'are not selected. The cursor ''AFTER:LAST'' selects the ids above AFTER and up to LAST. '
-  'With cascade, cancel includes descendants that do not match. With dry_run, '
-  'no job is locked or changed. Errors: JQ001, JQ003, JQ005, 22023.';
+comment on function change_jobs is $comment$
+Applies an action to the next batch of the jobs that match a filter.
+
+Returns one row per job, in id order, including other members of a tree that is cancelled or
+redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
+enqueued after the first batch are not selected.
+
+Arguments:
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive` or `discard`.
+  filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
+    `new_run_at` or `new_delay`.
+  cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
+    selects the ids above AFTER and up to LAST.
+  n: How many matching jobs to select, at least 1.
+  dry_run: Whether to return the rows without locking or changing any job.
+  cascade: Whether `cancel` includes descendants that do not match. Other actions require false.
+
+Errors: JQ001, JQ003, JQ005, 22023.
+
+Example:
+  select job_id, outcome
+  from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
+  -- 2 | cancelled
+$comment$;
 
 -- _explain_backlog: returns how many due jobs precede a job in claim order, and the first.
 --
@@ -21699,14 +22510,29 @@ begin
 end
 $$;
 
-comment on function explain_job is
-  'Returns the reasons why a job is not running, most important first, or no rows if it is '
-  'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
-  'lease expired, children, dependency, failed dependency, unchecked, wait, scheduled, backoff, '
-  'suspect, blocked group, group paused, group rate limit, group, max running, rate limit or no '
-  'live worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
-  'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
-  'can be null. Errors: 22023.';
+comment on function explain_job is $comment$
+Returns the reasons why a job is not running, most important first.
+
+Returns no rows if the job is running, has ended or does not exist.
+
+`reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
+`dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
+`blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
+`no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+
+`detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
+reason ends. Either can be null.
+
+Arguments:
+  job_id: The job to explain.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select reason, detail from pgq_sql.explain_job(job_id => 2) limit 1;
+  -- paused | queue "emails" is paused
+$comment$;
 
 -- job_links: returns the links around a job, breadth first.
 --
@@ -21769,10 +22595,23 @@ begin
 end
 $$;
 
-comment on function job_links is
-  'Returns up to n (1 to 1000) links of the tree and the dependencies around a job, nearest first. '
-  'In each row, waits_for is a child or a dependency of job_id, as kind says, and may have ended. '
-  'A link is kept until its job_id is done, cancelled or removed. Errors: 22023.';
+comment on function job_links is $comment$
+Returns the links of the tree and the dependencies around a job, nearest first.
+
+In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
+A link is kept until its `job_id` is done, cancelled or removed.
+
+Arguments:
+  job_id: The job to start from.
+  n: The maximum number of links, 1 to 1000.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id, waits_for, kind from pgq_sql.job_links(job_id => 2);
+  -- 5 | 2 | dependency
+$comment$;
 
 -- _apply_storage: makes each table and sequence logged or unlogged, as _storage_classes requires.
 --
@@ -22258,11 +23097,21 @@ begin
 end
 $$;
 
-comment on function set_storage is
-  'Sets the storage of all jobs of this installation to logged or unlogged. A server crash or a '
-  'failover deletes unlogged jobs, including dead and retained ones, but keeps queues, schedules, '
-  'subscriptions and grants. Only an installation without jobs can become unlogged. A change '
-  'rewrites the tables and blocks other calls. Errors: 22023, 25001, JQ004.';
+comment on function set_storage is $comment$
+Makes the storage of all jobs of this installation logged or unlogged.
+
+A server crash or a failover deletes unlogged jobs, including dead and retained ones, but keeps
+queues, schedules, subscriptions and grants. A change rewrites the tables and blocks other calls.
+
+Arguments:
+  storage: `logged` or `unlogged`. Only an installation without jobs can become unlogged.
+
+Errors: JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  -- An installation without jobs can also pass 'unlogged'.
+  select pgq_sql.set_storage('logged');
+$comment$;
 
 -- set_shard: limits job ids to the range of one shard.
 --
@@ -22311,10 +23160,21 @@ begin
 end
 $$;
 
-comment on function set_shard is
-  'Makes this installation shard number (0 to 127), whose 2^46 job ids begin at number << 46. Only '
-  'shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating '
-  'the call changes nothing. Errors: 22023, 25001, JQ004.';
+comment on function set_shard is $comment$
+Makes this installation a shard, with its own range of job ids.
+
+Only shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating
+the call changes nothing.
+
+Arguments:
+  number: The shard number, 0 to 127. The shard's `2^46` job ids begin at `number << 46`.
+
+Errors: JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  -- An installation without jobs can pass any number. This one has jobs, so it remains shard 0.
+  select pgq_sql.set_shard(0);
+$comment$;
 
 -- _broken_indexes: returns the indexes that are missing or invalid, for doctor and pgq migrate.
 --
@@ -26879,13 +27739,19 @@ begin
 end
 $$;
 
-comment on function doctor is
-  'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks what holds back vacuum, backlogs, blocked and paused groups, failing '
-  'outboxes, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and '
-  'privileges of the installation. '
-  'Also reports transactions that the owner of the schema cannot see. '
-  'Later versions may add findings.';
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
+tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+installation. It also reports transactions that the owner of the schema cannot see. Later versions
+may add findings.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
 --

@@ -32,7 +32,18 @@ begin
 end
 $$;
 
-comment on function grant_access is
-  'Grants a capability to an existing role: producer (enqueue), worker (claim, settle, sweep), '
-  'observer (inspect) or admin (manage queues, jobs and dead letters; sweep; inspect). A role may '
-  'have several. Only the owner may call this. Errors: 22023; 25001 above READ COMMITTED.';
+comment on function grant_access is $comment$
+Grants a capability to a role.
+
+A role may have several capabilities. Only the owner of the schema may call this function.
+
+Arguments:
+  role: An existing role other than the owner. The name is case-sensitive.
+  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect) or `admin`
+    (manage queues, jobs and dead letters; sweep; inspect).
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.grant_access('pg_monitor', 'observer');
+$comment$;

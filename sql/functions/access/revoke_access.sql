@@ -29,6 +29,17 @@ begin
 end
 $$;
 
-comment on function revoke_access is
-  'Revokes a capability from a role. Does nothing if the role does not have it. Only the owner may '
-  'call this. Errors: 22023; 25001 above READ COMMITTED.';
+comment on function revoke_access is $comment$
+Revokes a capability from a role.
+
+Does nothing if the role does not have it. Only the owner of the schema may call this function.
+
+Arguments:
+  role: An existing role other than the owner. The name is case-sensitive.
+  capability: `producer`, `worker`, `observer` or `admin`.
+
+Errors: 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.revoke_access('pg_monitor', 'observer');
+$comment$;

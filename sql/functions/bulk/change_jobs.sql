@@ -72,14 +72,29 @@ begin
 end
 $$;
 
-comment on function change_jobs is
-  'Applies an action (cancel, promote, reschedule, suspend, resume, redrive or discard) to the '
-  'next n jobs that match a filter; see find_jobs. The filter must not be empty. For reschedule, '
-  'add the key new_run_at or new_delay to it. '
-  'Returns one row per job, in '
-  'id order, including other members of a tree that is cancelled or redriven. The outcome is '
-  '''skipped'' if the job stopped matching before it was locked. To continue, commit and pass '
-  'next_cursor as cursor, until it is null or there is no row. Jobs enqueued after the first batch '
-  'are not selected. The cursor ''AFTER:LAST'' selects the ids above AFTER and up to LAST. '
-  'With cascade, cancel includes descendants that do not match. With dry_run, '
-  'no job is locked or changed. Errors: JQ001, JQ003, JQ005, 22023.';
+comment on function change_jobs is $comment$
+Applies an action to the next batch of the jobs that match a filter.
+
+Returns one row per job, in id order, including other members of a tree that is cancelled or
+redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
+enqueued after the first batch are not selected.
+
+Arguments:
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive` or `discard`.
+  filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
+    `new_run_at` or `new_delay`.
+  cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
+    selects the ids above AFTER and up to LAST.
+  n: How many matching jobs to select, at least 1.
+  dry_run: Whether to return the rows without locking or changing any job.
+  cascade: Whether `cancel` includes descendants that do not match. Other actions require false.
+
+Errors: JQ001, JQ003, JQ005, 22023.
+
+Example:
+  select job_id, outcome
+  from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
+  -- 2 | cancelled
+$comment$;

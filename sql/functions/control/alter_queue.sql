@@ -78,10 +78,44 @@ begin
 end
 $$;
 
-comment on function alter_queue is
-  'Changes the settings of a queue; see create_queue. A null argument leaves its setting '
-  'unchanged. reset lists settings to restore to their defaults, as in reset => ''{expires_in}''. '
-  'A key of options is removed if reset lists it or its value is JSON null. '
-  'Existing jobs keep the settings they were enqueued with, but notify, keep_dead and '
-  'dead_letter_queue apply immediately. Returns whether anything changed. Errors: JQ001, JQ004, '
-  'JQ005, 22023; 25001 if dead_letter_queue is given above READ COMMITTED.';
+comment on function alter_queue is $comment$
+Changes the settings of a queue.
+
+Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
+defaults are those of `create_queue`.
+
+Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
+`dead_letter_queue` apply immediately.
+
+Arguments:
+  queue: The name of the queue.
+  max_attempts: The maximum number of attempts of a job, including the first.
+  visibility_timeout: The duration of a lease.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  expires_in: How long after its run time an unfinished job expires.
+  keep_done: How long done and cancelled jobs are kept.
+  keep_dead: How long dead jobs are kept.
+  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
+    to this queue.
+  policy: The limit on jobs per dedup key.
+  max_running: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  group_limit: The maximum number of running jobs per group.
+  dead_group: What a dead job does to its group: `skip` or `block`.
+  notify: Whether idle consumers are notified of new jobs.
+  max_payload: The maximum size of a payload in bytes of JSON text.
+  reset: The names of settings to restore to their defaults, and of options to remove.
+  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
+    option.
+
+Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
+  -- t
+$comment$;

@@ -31,8 +31,21 @@ begin
 end
 $$;
 
-comment on function cancel is
-  'Cancels a job, and with cascade its descendants. If the job is running, its next heartbeat or '
-  'ack returns ''gone''. Returns ''cancelled'', ''gone'' if there is no such live job, or ''has '
-  'children'' without changing anything if it has unfinished children and cascade is false. '
-  'Errors: 22023.';
+comment on function cancel is $comment$
+Cancels a job, even if it is running.
+
+Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
+nothing if the job has unfinished children and `cascade` is false.
+
+If the job is running, its next `heartbeat` or `ack` returns `gone`.
+
+Arguments:
+  job_id: The job to cancel.
+  cascade: Whether to cancel its descendants too.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  -- cancelled
+$comment$;

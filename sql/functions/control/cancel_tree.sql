@@ -28,6 +28,18 @@ begin
 end
 $$;
 
-comment on function cancel_tree is
-  'Cancels all live jobs, including running ones, in the tree that the job belongs to. Returns the '
-  'number cancelled, or 0 if there is no such live job. Errors: 22023.';
+comment on function cancel_tree is $comment$
+Cancels all live jobs of a tree, including running ones.
+
+Returns the number of jobs cancelled, or 0 if there is no such live job.
+
+Arguments:
+  job_id: Any live job of the tree.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.cancel_tree(job_id => 2);
+  -- 2
+$comment$;

@@ -72,13 +72,55 @@ begin
 end
 $$;
 
-comment on function create_queue is
-  'Creates a queue. Returns false and changes nothing if it already exists. The name has 1 to 100 '
-  'ASCII letters, digits or the characters _ - . : / and must not start with "pgq.". The view '
-  'queues describes the settings. Defaults: max_attempts 5, visibility_timeout 30 s, retry_backoff '
-  'exponential, retry_factor 2, retry_delay 500 ms, retry_max_delay 5 min, retry_jitter [0.8,1.2], '
-  'expires_in none, keep_done 0 (no history), keep_dead 14 days, dead_letter_queue none (dead jobs '
-  'go to dead_jobs), policy standard, max_running none, rate_limit none, rate_interval 1 s, '
-  'group_limit 1, dead_group skip, notify true, max_payload 1048576 bytes. The view '
-  'queue_options describes the keys of options, as in {"max_backlog": 1000}. Errors: 22023, '
-  'JQ001, JQ005; 25001 if dead_letter_queue is given above READ COMMITTED.';
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;

@@ -31,8 +31,21 @@ begin
 end
 $$;
 
-comment on function dead_letter_job is
-  'Dead-letters a ready, scheduled, waiting or suspended job without a claim. The effects on its '
-  'group, tree and dedup key are those of dead_letter. A null error keeps the job''s last error. '
-  'Returns ''dead'', ''running'' without changing anything, or ''gone'' if there is no such live '
-  'job. A job with an expired lease counts as running until it is swept. Errors: 22023.';
+comment on function dead_letter_job is $comment$
+Dead-letters a ready, scheduled, waiting or suspended job without a claim.
+
+The effects on the job's group, tree and dedup key are those of `dead_letter`.
+
+Returns `dead`, or `gone` if there is no such live job. Returns `running` and changes nothing if the
+job is running. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to dead-letter.
+  error: The error to record. Null keeps the job's last error.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'the account was closed');
+  -- dead
+$comment$;

@@ -23,8 +23,20 @@ begin
 end
 $$;
 
-comment on function discard_done is
-  'Permanently deletes a done or cancelled job, with its result and error history. An open dedup '
-  'window stays open, and a live parent can still read the result. Returns ''discarded''; '
-  '''live'' or ''dead'' without changing anything; or ''gone'' if the job is not stored. Errors: '
-  '22023.';
+comment on function discard_done is $comment$
+Permanently deletes a done or cancelled job, with its result and error history.
+
+An open dedup window stays open, and a live parent can still read the result.
+
+Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead` and changes
+nothing if the job is in that state.
+
+Arguments:
+  job_id: The job to delete.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.discard_done(job_id => 4);
+  -- discarded
+$comment$;

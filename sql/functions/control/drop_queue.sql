@@ -62,8 +62,20 @@ begin
 end
 $$;
 
-comment on function drop_queue is
-  'Drops a queue and its subscriptions. The queue must have no live jobs unless force is true, '
-  'which deletes them, including running ones. Dead and done jobs remain until their retention '
-  'ends. Returns the number of jobs deleted. Errors: JQ001, JQ004, 22023; 25001 above READ '
-  'COMMITTED.';
+comment on function drop_queue is $comment$
+Drops a queue and its subscriptions.
+
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
+queue cannot be dropped while it is the `dead_letter_queue` of another.
+
+Arguments:
+  queue: The name of the queue.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have
+    none.
+
+Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.drop_queue('emails', force => true);
+  -- 2
+$comment$;

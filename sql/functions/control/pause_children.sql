@@ -35,6 +35,18 @@ begin
 end
 $$;
 
-comment on function pause_children is
-  'Suspends the children of a job that are not running, until resume_children or resume. Returns '
-  'the number suspended. Errors: 22023.';
+comment on function pause_children is $comment$
+Suspends the children of a job that are not running.
+
+They stay suspended until `resume_children` or `resume`. Returns the number suspended.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  -- 1
+$comment$;

@@ -21,6 +21,17 @@ begin
 end
 $$;
 
-comment on function pause_queue is
-  'Pauses a queue, so that claims return no jobs. Running jobs and enqueue are not affected. '
-  'Returns false if the queue was already paused. Errors: JQ001, 22023.';
+comment on function pause_queue is $comment$
+Pauses a queue, so that claims return no jobs until `resume_queue`.
+
+Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  -- t
+$comment$;

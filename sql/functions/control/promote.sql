@@ -44,7 +44,19 @@ begin
 end
 $$;
 
-comment on function promote is
-  'Makes a job that is waiting for its run time or retry ready now. Returns ''promoted'', or the '
-  'job''s state if it was not scheduled: ''ready'', ''waiting'', ''running'', ''suspended'' or '
-  '''gone''. A job with an expired lease counts as running until it is swept. Errors: 22023.';
+comment on function promote is $comment$
+Makes a job that is waiting for its run time or retry ready now.
+
+Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
+`suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The scheduled job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  select pgq_sql.promote(job_id => 2);
+  -- promoted
+$comment$;

@@ -16,6 +16,18 @@ begin
 end
 $$;
 
-comment on function purge_queue is
-  'Deletes all live jobs of a queue that are not running, including those with an expired lease. '
-  'They are not kept as done or dead jobs. Returns the number deleted. Errors: JQ001, 22023.';
+comment on function purge_queue is $comment$
+Deletes all live jobs of a queue that are not running.
+
+This includes jobs with an expired lease. The jobs are not kept as done or dead jobs. Returns the
+number deleted.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_queue('emails');
+  -- 1
+$comment$;

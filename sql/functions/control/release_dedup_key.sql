@@ -37,7 +37,20 @@ begin
 end
 $$;
 
-comment on function release_dedup_key is
-  'Frees a dedup key and ends its window, so that the next enqueue with the key inserts a job. '
-  'The job that held the key is not changed. Returns false if the key was not held. Errors: '
-  'JQ001, 22023.';
+comment on function release_dedup_key is $comment$
+Frees a dedup key and ends its window.
+
+The next `enqueue` with the key inserts a job. The job that held the key is not changed. Returns
+false if the key was not held.
+
+Arguments:
+  queue: The name of the queue.
+  dedup_key: The key to free.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', dedup_key => 'digest:42', dedup_for => '1 day');
+  select pgq_sql.release_dedup_key('emails', 'digest:42');
+  -- t
+$comment$;

@@ -57,8 +57,21 @@ begin
 end
 $$;
 
-comment on function reprioritize is
-  'Changes the priority of a job that is not running. A ready job goes behind the ready jobs of '
-  'its new priority. Returns ''reprioritized'', or the job''s state if nothing changed: '
-  '''running'', ''ready'', ''scheduled'', ''waiting'', ''suspended'' or ''gone''. A job with an '
-  'expired lease counts as running until it is swept. Errors: 22023.';
+comment on function reprioritize is $comment$
+Changes the priority of a job that is not running.
+
+A ready job goes behind the ready jobs of its new priority.
+
+Returns `reprioritized`, or the job's state if nothing changed: `running`, `ready`, `scheduled`,
+`waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to change.
+  priority: The new priority, -32768 to 32767. Higher runs first.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reprioritize(job_id => 2, priority => 10);
+  -- reprioritized
+$comment$;

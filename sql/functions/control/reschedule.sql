@@ -41,10 +41,24 @@ begin
 end
 $$;
 
-comment on function reschedule is
-  'Moves a job that is not running to run_at, or to delay from now. Pass exactly one of them. A '
-  'past time means now, and does not change a job that is already due. The job''s expires_in '
-  'counts from the new time. A job that is suspended or waits for another job stays so. A job that '
-  'holds a slot of its group keeps it; any other joins its group at the new time. Returns '
-  '''rescheduled'', ''running'' or ''gone''. A job with an expired lease counts as running until '
-  'it is swept. Errors: 22023.';
+comment on function reschedule is $comment$
+Changes the run time of a job that is not running.
+
+Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
+that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
+any other joins its group at the new time.
+
+Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
+is swept.
+
+Arguments:
+  job_id: The job to change.
+  run_at: The new run time. A past time means now, and does not change a job that is already due.
+  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  -- rescheduled
+$comment$;

@@ -49,10 +49,23 @@ begin
 end
 $$;
 
-comment on function restore_job is
-  'Returns a cancelled job from done_jobs to its queue, with the same id, settings and dedup key '
-  'and no attempts used. Returns ''restored'', or ''suspended'' if the job had children or unmet '
-  'dependencies: it no longer waits for them, so it runs only after resume. Changes nothing and '
-  'returns ''duplicate'' if another job holds its dedup key, ''live'', ''dead'' or ''done'' if it '
-  'is not cancelled, and ''gone'' if it is not stored. Errors: JQ001, JQ003 (its parent has '
-  'ended), 22023.';
+comment on function restore_job is $comment$
+Returns a cancelled job from `done_jobs` to its queue.
+
+The job has the same id, settings and dedup key, and no attempts used. The function returns
+`restored`, or `suspended` if the job had children or unmet dependencies. Such a job no longer waits
+for them, so it runs only after `resume`.
+
+The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
+`done` if the job is not cancelled; and `gone` if it is not stored.
+
+Arguments:
+  job_id: The cancelled job.
+
+Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  select pgq_sql.restore_job(job_id => 2);
+  -- restored
+$comment$;

@@ -45,7 +45,19 @@ begin
 end
 $$;
 
-comment on function resume is
-  'Resumes a suspended job at its original run time, or now if that has passed. Returns '
-  '''resumed'', or the job''s state if it was not suspended: ''ready'', ''scheduled'', '
-  '''waiting'', ''running'' or ''gone''. Errors: 22023.';
+comment on function resume is $comment$
+Resumes a suspended job at its original run time, or now if that has passed.
+
+Returns `resumed`, or the job's state if it was not suspended: `ready`, `scheduled`, `waiting`,
+`running` or `gone`.
+
+Arguments:
+  job_id: The suspended job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  select pgq_sql.resume(job_id => 2);
+  -- resumed
+$comment$;

@@ -33,6 +33,19 @@ begin
 end
 $$;
 
-comment on function resume_children is
-  'Resumes the suspended children of a job, including those suspended individually. Returns the '
-  'number resumed. Errors: 22023.';
+comment on function resume_children is $comment$
+Resumes the suspended children of a job, including those suspended individually.
+
+Returns the number resumed.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  select pgq_sql.resume_children(job_id => 2);
+  -- 1
+$comment$;

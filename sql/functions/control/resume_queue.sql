@@ -24,6 +24,18 @@ begin
 end
 $$;
 
-comment on function resume_queue is
-  'Resumes a paused queue and notifies idle consumers. Returns false if the queue was not paused. '
-  'Errors: JQ001, 22023.';
+comment on function resume_queue is $comment$
+Resumes a paused queue and notifies idle consumers.
+
+Returns false if the queue was not paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select pgq_sql.resume_queue('emails');
+  -- t
+$comment$;

@@ -31,7 +31,18 @@ begin
 end
 $$;
 
-comment on function suspend is
-  'Prevents a job from being claimed until resume. The job can still expire. Returns ''suspended'' '
-  '(also if it already was), ''running'' or ''gone''. A job with an expired lease counts as '
-  'running until it is swept. Errors: 22023.';
+comment on function suspend is $comment$
+Prevents a job from being claimed until `resume`.
+
+The job can still expire. Returns `suspended` (also if it already was), `running` or `gone`. A job
+with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to suspend.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  -- suspended
+$comment$;

@@ -24,6 +24,16 @@ begin
 end
 $$;
 
-comment on function blocked_groups is
-  'Returns the dead jobs that block their group (dead_group ''block''), sorted by queue and group. '
-  'Use unblock_group, redrive or discard_dead to unblock a group.';
+comment on function blocked_groups is $comment$
+Returns the dead jobs that block their group, sorted by queue and group.
+
+A dead job blocks its group if the queue's `dead_group` is `block`. Use `unblock_group`, `redrive`
+or `discard_dead` to unblock the group.
+
+Example:
+  select pgq_sql.create_queue('orders', dead_group => 'block');
+  select pgq_sql.enqueue('orders', group_key => 'customer-7');
+  select pgq_sql.dead_letter(job_id, token, 'no stock') from pgq_sql.claim('orders', 'worker-1');
+  select queue, group_key, error from pgq_sql.blocked_groups();
+  -- orders | customer-7 | no stock
+$comment$;

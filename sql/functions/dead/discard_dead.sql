@@ -35,6 +35,19 @@ begin
 end
 $$;
 
-comment on function discard_dead is
-  'Permanently deletes the given dead jobs, or the oldest n dead jobs of a queue (all if n is '
-  'null). The call is atomic. Returns the number deleted. Errors: JQ001, JQ003, 22023.';
+comment on function discard_dead is $comment$
+Permanently deletes dead jobs.
+
+Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+Arguments:
+  dead_ids: The jobs to delete. Each must be dead.
+  queue: The queue whose dead jobs to delete, oldest first.
+  n: The maximum number of jobs of `queue`, at least 0. Null means all. Not allowed with `dead_ids`.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select pgq_sql.discard_dead(dead_ids => array[3]);
+  -- 1
+$comment$;

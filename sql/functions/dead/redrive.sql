@@ -85,8 +85,25 @@ begin
 end
 $$;
 
-comment on function redrive is
-  'Requeues the given dead jobs, or the oldest n dead jobs of a queue (all if n is null). Each job '
-  'keeps its id, restarts its attempts, increments redrives and loses its dedup key. The call is '
-  'atomic; with dry_run it changes nothing. Returns one row per job: ordinal (from 1), job_id and '
-  'the outcome ''redriven''. Errors: JQ001, JQ003, 22023.';
+comment on function redrive is $comment$
+Returns dead jobs to their queues.
+
+Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
+`redrives` and loses its dedup key. The other dead members of its tree are redriven with it. The
+call is atomic.
+
+Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+Arguments:
+  dead_ids: The jobs to redrive. Each must be dead.
+  queue: The queue whose dead jobs to redrive, oldest first.
+  n: How many dead jobs of `queue` to select, at least 0. Null means all. Not allowed with
+    `dead_ids`.
+  dry_run: Whether to return the rows without changing anything.
+
+Errors: JQ001, JQ003, 22023.
+
+Example:
+  select job_id, outcome from pgq_sql.redrive(queue => 'emails', n => 100);
+  -- 3 | redriven
+$comment$;

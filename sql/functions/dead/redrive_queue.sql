@@ -102,9 +102,26 @@ begin
 end
 $$;
 
-comment on function redrive_queue is
-  'Replays the first n ready dead letters of a dead-letter queue (all if n is null). Each becomes '
-  'a new job in its original queue, with the steps, waits and signals of the dead job and the '
-  'signals sent to the dead letter. The call is atomic; with dry_run it changes nothing. Returns '
-  'one row per dead letter: ordinal (from 1), letter_id, queue and the new job_id, which is null '
-  'in a dry run. Errors: JQ001, JQ007, 22023; DETAIL names the dead letter.';
+comment on function redrive_queue is $comment$
+Replays the ready dead letters of a dead-letter queue.
+
+Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
+the signals sent to the dead letter. The call is atomic. If a dead letter causes an error, the
+error's DETAIL names it.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
+
+Arguments:
+  dead_letter_queue: The queue that holds the dead letters.
+  n: How many to replay, in run order. At least 0. Null means all.
+  dry_run: Whether to return the rows without changing anything. `job_id` is then null.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select ordinal, queue from pgq_sql.redrive_queue('failures');
+  -- 1 | emails
+$comment$;

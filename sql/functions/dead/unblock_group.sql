@@ -38,6 +38,22 @@ begin
 end
 $$;
 
-comment on function unblock_group is
-  'Unblocks a group that is blocked by dead jobs (dead_group ''block''). The jobs remain dead. '
-  'Returns the number of jobs that blocked the group. Errors: JQ001, 22023.';
+comment on function unblock_group is $comment$
+Unblocks a group that is blocked by dead jobs.
+
+A dead job blocks its group if the queue's `dead_group` is `block`. The jobs remain dead. Returns
+the number of jobs that blocked the group.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group to unblock.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('orders', dead_group => 'block');
+  select pgq_sql.enqueue('orders', group_key => 'customer-7');
+  select pgq_sql.dead_letter(job_id, token, 'no stock') from pgq_sql.claim('orders', 'worker-1');
+  select pgq_sql.unblock_group('orders', 'customer-7');
+  -- 1
+$comment$;

@@ -55,10 +55,16 @@ begin
 end
 $$;
 
-comment on function doctor is
-  'Returns one row per problem, or none. severity is error, warning or info, and hint suggests a '
-  'remedy. Checks what holds back vacuum, backlogs, blocked and paused groups, failing '
-  'outboxes, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and '
-  'privileges of the installation. '
-  'Also reports transactions that the owner of the schema cannot see. '
-  'Later versions may add findings.';
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
+tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+installation. It also reports transactions that the owner of the schema cannot see. Later versions
+may add findings.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;

@@ -99,11 +99,26 @@ begin
 end
 $$;
 
-comment on function explain_job is
-  'Returns the reasons why a job is not running, most important first, or no rows if it is '
-  'running, has ended or does not exist. reason is queue dropped, expired, paused, suspended, '
-  'lease expired, children, dependency, failed dependency, unchecked, wait, scheduled, backoff, '
-  'suspect, blocked group, group paused, group rate limit, group, max running, rate limit or no '
-  'live worker. If a claim could take the job, the last reason is backlog or ready. detail is for '
-  'display. blocking_job_id is a job that it waits for, and until is when the reason ends; either '
-  'can be null. Errors: 22023.';
+comment on function explain_job is $comment$
+Returns the reasons why a job is not running, most important first.
+
+Returns no rows if the job is running, has ended or does not exist.
+
+`reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
+`dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
+`blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
+`no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+
+`detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
+reason ends. Either can be null.
+
+Arguments:
+  job_id: The job to explain.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select reason, detail from pgq_sql.explain_job(job_id => 2) limit 1;
+  -- paused | queue "emails" is paused
+$comment$;

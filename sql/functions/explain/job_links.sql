@@ -59,7 +59,20 @@ begin
 end
 $$;
 
-comment on function job_links is
-  'Returns up to n (1 to 1000) links of the tree and the dependencies around a job, nearest first. '
-  'In each row, waits_for is a child or a dependency of job_id, as kind says, and may have ended. '
-  'A link is kept until its job_id is done, cancelled or removed. Errors: 22023.';
+comment on function job_links is $comment$
+Returns the links of the tree and the dependencies around a job, nearest first.
+
+In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
+A link is kept until its `job_id` is done, cancelled or removed.
+
+Arguments:
+  job_id: The job to start from.
+  n: The maximum number of links, 1 to 1000.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', depends_on => array[2]);
+  select job_id, waits_for, kind from pgq_sql.job_links(job_id => 2);
+  -- 5 | 2 | dependency
+$comment$;

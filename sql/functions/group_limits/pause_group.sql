@@ -41,8 +41,23 @@ begin
 end
 $$;
 
-comment on function pause_group is
-  'Pauses one group, so that claims return none of its jobs. The pause lasts until the time until, '
-  'for duration, or without either until resume_group. It never shortens an existing pause. '
-  'Running jobs and enqueue are not affected, and the group need not have jobs. Returns false if '
-  'the group was already paused for at least as long, or until has passed. Errors: JQ001, 22023.';
+comment on function pause_group is $comment$
+Pauses one group, so that claims return none of its jobs.
+
+Pass at most one of `until` and `duration`. Without either, the pause lasts until `resume_group`.
+The call never shortens an existing pause. Running jobs and `enqueue` are not affected.
+
+Returns false if the group was already paused for at least as long, or if `until` has passed.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group, 1 to 1000 bytes. It need not have jobs.
+  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
+  duration: How long the pause lasts, 0 to 9007199254740 ms.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_group('emails', 'customer-7', duration => '10 min');
+  -- t
+$comment$;

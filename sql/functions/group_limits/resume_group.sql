@@ -32,6 +32,19 @@ begin
 end
 $$;
 
-comment on function resume_group is
-  'Ends the pause of a group and notifies idle consumers. Returns false if the group was not '
-  'paused. Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function resume_group is $comment$
+Ends the pause of a group and notifies idle consumers.
+
+Returns false if the group was not paused.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group to resume.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.pause_group('emails', 'customer-7');
+  select pgq_sql.resume_group('emails', 'customer-7');
+  -- t
+$comment$;

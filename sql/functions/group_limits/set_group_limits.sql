@@ -61,9 +61,26 @@ begin
 end
 $$;
 
-comment on function set_group_limits is
-  'Replaces the limits of one group. group_limit is 1 to 10000 and rate_limit 1 to 1000000; '
-  'unlimited() exempts the group from either. rate_interval is at least 1 ms. A null argument uses '
-  'the queue''s group_limit, group_rate_limit or group_rate_interval, so a call without limits '
-  'removes those of the group. A pause is not affected. Returns whether anything changed. '
-  'Errors: JQ001, 22023; 25001 above READ COMMITTED.';
+comment on function set_group_limits is $comment$
+Replaces the limits of one group.
+
+A call without limits removes those of the group. A pause is not affected. Returns whether anything
+changed.
+
+Arguments:
+  queue: The name of the queue.
+  group_key: The group, 1 to 1000 bytes.
+  group_limit: The maximum number of running jobs, 1 to 10000 or `unlimited()`. Null means the
+    queue's `group_limit`.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 1000000 or
+    `unlimited()`. Null means the queue's `group_rate_limit`.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means the queue's
+    `group_rate_interval`.
+
+Errors: JQ001, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.set_group_limits(
+    'emails', 'customer-7', group_limit => 5, rate_limit => 100, rate_interval => '1 min');
+  -- t
+$comment$;

@@ -34,6 +34,18 @@ begin
 end
 $$;
 
-comment on function child_counts is
-  'Returns one row of counts for each given job that has children. unfinished includes suspended '
-  'children. Errors: 22023.';
+comment on function child_counts is $comment$
+Counts the children of jobs by state.
+
+Returns one row for each given job that has children. `unfinished` includes suspended children.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;

@@ -25,10 +25,22 @@ begin
 end
 $$;
 
-comment on function count_dead_by_error is
-  'Counts dead jobs by the queue in which they died (origin), reason and pattern, most frequent '
-  'first. pattern is the message of the last error, with # for ids and numbers, and job_id is an '
-  'example. Rows with a dead_letter_queue count the dead letters there. `queue` selects an origin '
-  'or a dead-letter queue. Reads the latest `bound` dead jobs of each queue and jobs of each '
-  'dead-letter queue; at that limit, count is a lower bound and exact is false. Errors: JQ001, '
-  '22023.';
+comment on function count_dead_by_error is $comment$
+Counts dead jobs by their last error, most frequent first.
+
+Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
+died. `pattern` is the message of the last error, with `#` for ids and numbers, and `job_id` is an
+example. Rows with a `dead_letter_queue` count the dead letters there.
+
+Arguments:
+  queue: An origin or a dead-letter queue. Null means all queues.
+  bound: How many of the latest dead jobs of each queue, and jobs of each dead-letter queue, to
+    read. At least 1. At this limit, `count` is a lower bound and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'no user 42');
+  select origin, count from pgq_sql.count_dead_by_error('emails') where pattern = 'no user #';
+  -- emails | 1
+$comment$;

@@ -41,8 +41,22 @@ begin
 end
 $$;
 
-comment on function count_dead_letters is
-  'Returns a row for each queue that has a dead-letter queue, or only for `queue`: its name '
-  '(origin) and the number of its dead letters that are live jobs there. Reads at most `bound` '
-  'jobs of each dead-letter queue; at that limit, count is a lower bound and exact is false. '
-  'Errors: JQ001, 22023.';
+comment on function count_dead_letters is $comment$
+Counts each queue's dead letters that are live jobs in its dead-letter queue.
+
+Returns one row for each queue that has a dead-letter queue. `origin` is the name of the queue.
+
+Arguments:
+  queue: The origin to count. Null means all queues.
+  bound: How many jobs of each dead-letter queue to read, at least 1. At this limit, `count` is a
+    lower bound and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select origin, dead_letter_queue, count from pgq_sql.count_dead_letters();
+  -- emails | failures | 1
+$comment$;

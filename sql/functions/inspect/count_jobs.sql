@@ -30,6 +30,19 @@ begin
 end
 $$;
 
-comment on function count_jobs is
-  'Returns the exact number of jobs for each queue and state that has any. Reads every job it '
-  'counts; use queue_stats for frequent polling. Errors: JQ001, 22023.';
+comment on function count_jobs is $comment$
+Returns the exact number of jobs for each queue and state that has any.
+
+It reads every job that it counts, so use `queue_stats` for frequent polling.
+
+Arguments:
+  queue: The queue to count. Null means all queues.
+  state: `ready`, `scheduled`, `waiting`, `suspended`, `running`, `dead`, `done` or `cancelled`.
+    Null means all states.
+
+Errors: JQ001, 22023.
+
+Example:
+  select * from pgq_sql.count_jobs('emails', state => 'ready');
+  -- emails | ready | 1
+$comment$;

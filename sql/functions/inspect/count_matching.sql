@@ -19,6 +19,16 @@ begin
 end
 $$;
 
-comment on function count_matching is
-  'Returns the number of jobs that match a filter; see find_jobs. If bound is given, it stops '
-  'counting at that number. Errors: JQ001, JQ005, 22023.';
+comment on function count_matching is $comment$
+Returns the number of jobs that match a filter.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`.
+  bound: The number at which to stop counting, at least 0. Null means no limit.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.count_matching('{"queue": "emails", "state": ["ready", "running"]}');
+  -- 2
+$comment$;

@@ -25,7 +25,20 @@ begin
 end
 $$;
 
-comment on function count_matching_by_error is
-  'Like count_dead_by_error, but counts only the jobs that match a filter; see find_jobs. The key '
-  'queue selects an origin or a dead-letter queue. `bound` limits the jobs that are read, whether '
-  'or not they match. Errors: JQ001, JQ005, 22023.';
+comment on function count_matching_by_error is $comment$
+Counts the dead jobs that match a filter by their last error.
+
+Returns rows like those of `count_dead_by_error`.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`. The key `queue` selects an origin or a dead-letter
+    queue.
+  bound: As in `count_dead_by_error`. It limits the jobs that are read, whether or not they match.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'no user 42');
+  select pattern, count from pgq_sql.count_matching_by_error('{"error_has": "no user"}');
+  -- no user # | 1
+$comment$;

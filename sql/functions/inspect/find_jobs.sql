@@ -23,16 +23,32 @@ begin
 end
 $$;
 
-comment on function find_jobs is
-  'Returns up to n rows of all_jobs that match a filter and have an id greater than `after`, in id '
-  'order. The filter is a JSON object with any of these keys: queue, state (one or an array), '
-  'ids (an array of at most 1,000), parent_id, external_id, '
-  'error_pattern and reason (of a dead job or dead letter, as count_dead_by_error returns them; '
-  'the empty pattern stands for null), '
-  'task (the header of that name, or a dead letter''s original one), '
-  'group_key, worker, payload_has and headers_has (tested with @>), error_has (a substring of the '
-  'last error or of a dead letter''s original error), and older_than and newer_than (intervals '
-  'since the enqueue). Unknown keys and null values are rejected. '
-  'Only this function also accepts the key order. If it is "descending" instead of "ascending", '
-  'the highest id comes first, and the ids are less than `after` unless that is 0. '
-  'Errors: JQ001, JQ005, 22023.';
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
+$comment$;

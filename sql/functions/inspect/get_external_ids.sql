@@ -33,6 +33,19 @@ begin
 end
 $$;
 
-comment on function get_external_ids is
-  'Returns the external ids of a stored job, sorted. A job has several if calls with different '
-  'external ids shared its dedup key. Errors: 22023.';
+comment on function get_external_ids is $comment$
+Returns the external ids of a stored job, sorted.
+
+A job has several if calls with different external ids shared its dedup key.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  -- 5
+  select pgq_sql.get_external_ids(job_id => 5);
+  -- {order-42}
+$comment$;

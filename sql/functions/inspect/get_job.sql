@@ -24,7 +24,18 @@ begin
 end
 $$;
 
-comment on function get_job is
-  'Returns a live, dead or done job as a row of all_jobs, or no row if the job is no longer '
-  'stored. Options include the queue''s defaults; retry options are not kept for done jobs. '
-  'Errors: 22023.';
+comment on function get_job is $comment$
+Returns a live, dead or done job as a row of `all_jobs`.
+
+Returns no row if the job is no longer stored. The job's options include the queue's defaults. Retry
+options are not kept for done jobs.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select queue, state, worker from pgq_sql.get_job(job_id => 1);
+  -- emails | running | worker-1
+$comment$;

@@ -20,7 +20,20 @@ begin
 end
 $$;
 
-comment on function get_job_by_external_id is
-  'Returns the live, dead or done job that was enqueued with the option external_id, as get_job '
-  'does. If the job went to a dead-letter queue, returns its dead letter, and after redrive_queue '
-  'the new job. Errors: JQ001, 22023.';
+comment on function get_job_by_external_id is $comment$
+Returns the live, dead or done job that has an external id, as `get_job` does.
+
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
+job.
+
+Arguments:
+  queue: The queue into which the job was enqueued.
+  external_id: The option `external_id` that was passed to `enqueue`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  select state from pgq_sql.get_job_by_external_id('emails', 'order-42');
+  -- ready
+$comment$;

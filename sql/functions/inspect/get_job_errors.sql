@@ -32,7 +32,19 @@ begin
 end
 $$;
 
-comment on function get_job_errors is
-  'Returns the rows of job_errors for a job, oldest first. If the job failed and went to a '
-  'dead-letter queue, returns those of its dead letter, or of the job that replayed the dead '
-  'letter. Errors: 22023.';
+comment on function get_job_errors is $comment$
+Returns the rows of `job_errors` for a job, oldest first.
+
+If the job failed and went to a dead-letter queue, returns those of its dead letter, or of the job
+that replayed the dead letter.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  select attempt, error from pgq_sql.get_job_errors(job_id => 1);
+  -- 1 | connection refused
+$comment$;

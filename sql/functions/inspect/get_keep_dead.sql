@@ -29,7 +29,20 @@ begin
 end
 $$;
 
-comment on function get_keep_dead is
-  'Returns the option keep_dead of a live, dead or cancelled job. The longest duration, '
-  '9007199254740 ms, means forever. Returns null if the queue''s setting applies, and for a job '
-  'that is done or no longer stored. Errors: 22023.';
+comment on function get_keep_dead is $comment$
+Returns the option `keep_dead` of a live, dead or cancelled job.
+
+The longest duration, 9007199254740 ms, means forever. Returns null if the queue's setting applies,
+and for a job that is done or no longer stored.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"keep_dead": "1 hour"}');
+  -- 5
+  select pgq_sql.get_keep_dead(job_id => 5);
+  -- 01:00:00
+$comment$;

@@ -15,6 +15,18 @@ begin
 end
 $$;
 
-comment on function get_progress is
-  'Returns the progress that heartbeat last stored for a live, dead or retained job, in any '
-  'attempt. Returns null if there is none or the job does not exist.';
+comment on function get_progress is $comment$
+Returns the progress that `heartbeat` last stored for a job, in any attempt.
+
+Returns null if there is none or the job does not exist.
+
+Arguments:
+  job_id: A live, dead or retained job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.heartbeat(job_id => 1, token => 1, progress => '{"sent": 40}');
+  select pgq_sql.get_progress(job_id => 1);
+  -- {"sent": 40}
+$comment$;

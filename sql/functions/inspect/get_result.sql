@@ -42,10 +42,22 @@ begin
 end
 $$;
 
-comment on function get_result is
-  'Returns whether and how a job has ended, or no row if it is not stored. state is live, done, '
-  'cancelled or dead. kept is false for a live job without keep_done, whose result will be '
-  'discarded, and for a done job that was acked without a result. '
-  'A done job has result, and a dead job has reason and error. A job that went to a '
-  'dead-letter queue is dead, and has reason and letter_id while its dead letter is stored. '
-  'Errors: 22023.';
+comment on function get_result is $comment$
+Returns whether and how a job has ended, or no row if it is not stored.
+
+`state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
+`reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
+`letter_id` while its dead letter is stored.
+
+`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+job that was acked without a result.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select state, result from pgq_sql.get_result(job_id => 4);
+  -- done | {"sent": true}
+$comment$;

@@ -30,10 +30,22 @@ begin
 end
 $$;
 
-comment on function get_started_at is
-  'Returns the time of the claim that started a job''s current attempt, or the attempt in which a '
-  'dead, done or cancelled job ended. Returns null if the job is waiting for an attempt, ended '
-  'while it was waiting, or is no longer stored. Also returns null if the time is unknown: for an '
-  'imported or moved dead job, for a popped job, possibly in a queue where claims pass their own '
-  'visibility_timeout, and possibly for a job that was due before the upgrade to release 0003 or '
-  'up to a minute after it. Errors: 22023.';
+comment on function get_started_at is $comment$
+Returns when the current or last attempt of a job started.
+
+This is the time of the claim that started the current attempt, or the attempt in which a dead, done
+or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
+waiting, or is no longer stored.
+
+Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
+job that was due before the upgrade to release 0003 or up to a minute after it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
+$comment$;

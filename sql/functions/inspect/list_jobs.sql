@@ -27,6 +27,22 @@ begin
 end
 $$;
 
-comment on function list_jobs is
-  'Returns up to n rows of all_jobs with an id greater than `after`, in id order. A null filter '
-  'matches every job. payload_has tests the payload with @>. Errors: JQ001, 22023.';
+comment on function list_jobs is $comment$
+Returns a page of the rows of `all_jobs`, in id order.
+
+`find_jobs` accepts more conditions.
+
+Arguments:
+  queue: The queue of the jobs. Null means any queue.
+  state: The state of the jobs, as in `count_jobs`. Null means any state.
+  worker: The worker label of the jobs. Null matches every job.
+  payload_has: JSON that the payload contains, tested with `@>`. Null means any payload.
+  after: Only jobs with a greater id are returned. Pass the last id of the previous page.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, 22023.
+
+Example:
+  select job_id, worker from pgq_sql.list_jobs('emails', state => 'running');
+  -- 1 | worker-1
+$comment$;

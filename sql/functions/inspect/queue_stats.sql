@@ -129,8 +129,20 @@ begin
 end
 $$;
 
-comment on function queue_stats is
-  'Returns the statistics of a queue as one row of queue_state. Each count reads at most `bound` '
-  'rows per priority. A count that reaches this limit is a lower bound, and exact is then false. '
-  'Jobs that wait for the end of a group''s pause or for its rate count as waiting. '
-  'count_dead_letters counts the jobs that went to a dead-letter queue. Errors: JQ001, 22023.';
+comment on function queue_stats is $comment$
+Returns the statistics of a queue as one row of `queue_state`.
+
+Jobs that wait for the end of a group's pause or for its rate count as waiting. Use
+`count_dead_letters` for the jobs that went to a dead-letter queue.
+
+Arguments:
+  queue: The name of the queue.
+  bound: How many rows each count may read per priority, at least 1. A count that reaches this limit
+    is a lower bound, and `exact` is then false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select ready, running, dead, exact from pgq_sql.queue_stats('emails');
+  -- 1 | 1 | 1 | t
+$comment$;

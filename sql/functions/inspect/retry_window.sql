@@ -45,9 +45,22 @@ begin
 end
 $$;
 
-comment on function retry_window is
-  'Returns one row with the time from the first attempt of a job to its death, if every attempt '
-  'starts when it is due and fails at once. This is the sum of the retry delays under the queue''s '
-  'current settings, with the lowest, the mean and the highest jitter. Each value is limited to '
-  'expires_in and to 9007199254740 ms. Above 1000 attempts, the sum is accurate to 1%. Errors: '
-  'JQ001, 22023.';
+comment on function retry_window is $comment$
+Returns how long a queue keeps retrying a job that always fails.
+
+This is the time from the first attempt to the job's death, if every attempt starts when it is due
+and fails at once. The row has the sum of the retry delays under the queue's current settings, with
+the lowest, the mean and the highest jitter.
+
+Each value is limited to `expires_in` and to 9007199254740 ms. Above 1000 attempts, the sum is
+accurate to 1%.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select shortest, mean, longest from pgq_sql.retry_window('emails');
+  -- 00:00:06 | 00:00:07.5 | 00:00:09
+$comment$;

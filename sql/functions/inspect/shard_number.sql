@@ -17,6 +17,13 @@ begin
 end
 $$;
 
-comment on function shard_number is
-  'Returns the shard number of this installation, which equals job_id >> 46 for each of its jobs. '
-  'It is 0 unless set_shard has changed it.';
+comment on function shard_number is $comment$
+Returns the shard number of this installation.
+
+It is 0 unless `set_shard` has changed it, and equals `job_id >> 46` for each job of the
+installation.
+
+Example:
+  select pgq_sql.shard_number();
+  -- 0
+$comment$;

@@ -45,7 +45,18 @@ begin
 end
 $$;
 
-comment on function set_shard is
-  'Makes this installation shard number (0 to 127), whose 2^46 job ids begin at number << 46. Only '
-  'shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating '
-  'the call changes nothing. Errors: 22023, 25001, JQ004.';
+comment on function set_shard is $comment$
+Makes this installation a shard, with its own range of job ids.
+
+Only shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating
+the call changes nothing.
+
+Arguments:
+  number: The shard number, 0 to 127. The shard's `2^46` job ids begin at `number << 46`.
+
+Errors: JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  -- An installation without jobs can pass any number. This one has jobs, so it remains shard 0.
+  select pgq_sql.set_shard(0);
+$comment$;

@@ -44,8 +44,18 @@ begin
 end
 $$;
 
-comment on function set_storage is
-  'Sets the storage of all jobs of this installation to logged or unlogged. A server crash or a '
-  'failover deletes unlogged jobs, including dead and retained ones, but keeps queues, schedules, '
-  'subscriptions and grants. Only an installation without jobs can become unlogged. A change '
-  'rewrites the tables and blocks other calls. Errors: 22023, 25001, JQ004.';
+comment on function set_storage is $comment$
+Makes the storage of all jobs of this installation logged or unlogged.
+
+A server crash or a failover deletes unlogged jobs, including dead and retained ones, but keeps
+queues, schedules, subscriptions and grants. A change rewrites the tables and blocks other calls.
+
+Arguments:
+  storage: `logged` or `unlogged`. Only an installation without jobs can become unlogged.
+
+Errors: JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  -- An installation without jobs can also pass 'unlogged'.
+  select pgq_sql.set_storage('logged');
+$comment$;

@@ -16,6 +16,10 @@ begin
 end
 $$;
 
-comment on function min_client_version is
-  'Returns the oldest version of the Python package whose calls this schema supports, such as '
-  '0.1.0.';
+comment on function min_client_version is $comment$
+Returns the oldest version of the Python package whose calls this schema supports.
+
+Example:
+  select pgq_sql.min_client_version();
+  -- 0.1.0
+$comment$;

@@ -16,4 +16,10 @@ begin
 end
 $$;
 
-comment on function schema_version is 'Returns the installed release of the schema, such as 0001.';
+comment on function schema_version is $comment$
+Returns the installed release of the schema.
+
+Example:
+  select pgq_sql.schema_version();
+  -- 0003
+$comment$;

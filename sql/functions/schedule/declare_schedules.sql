@@ -150,15 +150,36 @@ begin
 end
 $$;
 
-comment on function declare_schedules is
-  'Creates or updates all schedules of an application, and finds those that it declared earlier '
-  'but no longer lists. Each element of schedules is an object with the arguments of schedule. '
-  'Applications with the same name are distinct if both pass queues and have none in common. '
-  'Returns one row per schedule, in name order. outcome is created, updated, unchanged, '
-  'payload updated (the list differs from the one in force only in payloads or headers), '
-  'overwritten (a direct call of schedule had changed it, and it is now as declared), undeclared '
-  '(no longer listed), or pruned (no longer listed, and deleted because of prune). A list that '
-  'another replaced less than an hour ago changes nothing, and each schedule that differs is '
-  'refused. After that hour, or with force, the list applies and the outcome is reverted. '
-  'Other payloads or headers do not make a replaced list new. '
-  'Errors: those of schedule; 25001 above READ COMMITTED.';
+comment on function declare_schedules is $comment$
+Creates or updates all schedules of an application, and finds those that it no longer lists.
+
+Returns one row per schedule, in name order, with one of these outcomes:
+
+- `created`, `updated`, `unchanged`: The schedule is as declared.
+- `payload updated`: The list differs from the one in force only in payloads or headers.
+- `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
+- `undeclared`: The application declared the schedule earlier but no longer lists it.
+- `pruned`: The schedule is no longer listed, and was deleted because of `prune`.
+- `refused`: The schedule differs from the list, but another list replaced this one less than an
+  hour ago. The call changes no schedule.
+- `reverted`: A replaced list applies again, after that hour or with `force`.
+
+Other payloads or headers do not make a replaced list new.
+
+Arguments:
+  application: The name of the application, 1 to 200 bytes.
+  schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
+    must be distinct.
+  queues: The queues of the application, or null. Applications with the same name are distinct if
+    both pass `queues` and have none in common. The array must not be empty.
+  prune: Whether to delete the schedules that are no longer listed.
+  force: Whether to apply a list that was replaced less than an hour ago.
+
+Errors: JQ001, JQ005, JQ007, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select name, outcome
+  from pgq_sql.declare_schedules(
+    'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
+  -- digest | created
+$comment$;

@@ -40,12 +40,29 @@ begin
 end
 $$;
 
-comment on function next_runs is
-  'Returns the first n (0 to 1000) times after `after` (default now) at which a schedule would '
-  'run, or no rows if it never would. Pass either cron or every. cron has five fields (minute, '
-  'hour, day of month, month, day of week) with lists, ranges, steps and names, or is @hourly, '
-  '@daily, @weekly, @monthly or @yearly. If both day fields are restricted, either may match. '
-  'The day of month also accepts L (the last day) and LW (the last from Monday to Friday), the day '
-  'of week fri#2 (the second Friday) and friL (the last), and both accept ? for *. timezone is a '
-  'name from pg_timezone_names in any letter case, default UTC. every is an interval counted from '
-  '1970-01-01 UTC. Errors: 22023.';
+comment on function next_runs is $comment$
+Returns the next times at which a schedule would run, or no rows if it never would.
+
+Pass either `cron` or `every`.
+
+A cron expression has five fields: minute, hour, day of month, month and day of week. They accept
+lists, ranges, steps and names. If both day fields are restricted, either may match.
+
+The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
+of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
+
+Arguments:
+  cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
+    UTC. Not allowed with `every`.
+  n: The number of times to return, 0 to 1000.
+  after: The time after which to start, in the years 1970 to 9999. Null means now.
+
+Errors: 22023.
+
+Example:
+  select run_at at time zone 'UTC'
+  from pgq_sql.next_runs('0 8 * * mon', timezone => 'Europe/Berlin', n => 1, after => '2030-01-01');
+  -- 2030-01-07 07:00:00
+$comment$;

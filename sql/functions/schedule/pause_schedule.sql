@@ -21,6 +21,18 @@ begin
 end
 $$;
 
-comment on function pause_schedule is
-  'Stops a schedule from enqueuing jobs. Existing jobs are not affected. Returns false if the '
-  'schedule was already paused. Errors: 22023.';
+comment on function pause_schedule is $comment$
+Stops a schedule from enqueuing jobs until `resume_schedule`.
+
+Existing jobs are not affected. Returns false if the schedule was already paused.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.pause_schedule('digest');
+  -- t
+$comment$;

@@ -25,6 +25,19 @@ begin
 end
 $$;
 
-comment on function resume_schedule is
-  'Resumes a paused schedule at its next tick. Returns false if the schedule was not paused. '
-  'Errors: 22023.';
+comment on function resume_schedule is $comment$
+Resumes a paused schedule at its next tick.
+
+Ticks during the pause do not count as missed. Returns false if the schedule was not paused.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.pause_schedule('digest');
+  select pgq_sql.resume_schedule('digest');
+  -- t
+$comment$;

@@ -34,8 +34,21 @@ begin
 end
 $$;
 
-comment on function run_schedule is
-  'Enqueues the job of a schedule now, even if the schedule is paused. The next tick does not '
-  'move. Returns job_id and the outcome of enqueue, or the previous job and ''overlap'' if overlap '
-  'is skip and that job is unfinished. The new job becomes the schedule''s last job. Errors: '
-  'JQ001, JQ007, 22023.';
+comment on function run_schedule is $comment$
+Enqueues the job of a schedule now, even if the schedule is paused.
+
+The next tick does not move. The new job becomes the schedule's last job.
+
+Returns `job_id` and the outcome of `enqueue`. If the schedule's `overlap` is `skip` and its
+previous job is unfinished, returns that job and the outcome `overlap` instead.
+
+Arguments:
+  name: The name of an existing schedule.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select outcome from pgq_sql.run_schedule('digest');
+  -- inserted
+$comment$;

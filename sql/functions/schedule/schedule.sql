@@ -130,12 +130,48 @@ begin
 end
 $$;
 
-comment on function schedule is
-  'Creates or replaces a named schedule that enqueues a job at each tick. Returns whether anything '
-  'changed. Pass either cron or every. cron and timezone are as in next_runs; the default zone '
-  'is UTC. every is an interval of at least 1 s, counted from 1970-01-01 UTC. Each job gets '
-  'the payload and the headers {"schedule": name, "tick": time}. Job options are as in enqueue. '
-  'misfire selects which missed ticks run: the latest (one, the default), each (all) or none '
-  '(skip). A tick overdue by more than misfire_window is dropped; the default is 2 min with skip, '
-  'otherwise unlimited. overlap is allow (the default), or skip to omit a tick while the previous '
-  'job is unfinished. Errors: JQ001, JQ005, JQ007, 22023.';
+comment on function schedule is $comment$
+Creates or replaces a named schedule that enqueues a job at each tick.
+
+Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
+omitted arguments return to their defaults, and a pause is kept.
+
+The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
+`retry_jitter`, null means the queue's setting.
+
+Arguments:
+  name: The name of the schedule, 1 to 200 bytes.
+  queue: The queue that receives the jobs.
+  cron: A cron expression, as in `next_runs`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  payload: The payload of each job, any JSON value.
+  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
+    `one`.
+  misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
+    min with `skip`, and otherwise no limit.
+  overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
+    `allow`.
+  priority: -32768 to 32767. Higher runs first. Null means 0.
+  max_attempts: The maximum number of attempts, including the first.
+  visibility_timeout: The duration of a lease.
+  expires_in: How long after its run time an unfinished job expires.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  group_key: The group of each job, 1 to 1000 bytes. Null means none.
+  dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
+  headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
+    (the time).
+  options: The options of `enqueue`, except `external_id`, `dedup_aligned` and `dedup_offset`.
+
+Errors: JQ001, JQ005, JQ007, 22023; 40001 above READ COMMITTED if the schedule changed concurrently.
+
+Example:
+  select pgq_sql.schedule(
+    'digest', 'emails', cron => '0 8 * * mon-fri', timezone => 'Europe/Berlin',
+    payload => '{"template": "digest"}', overlap => 'skip');
+  -- t
+$comment$;

@@ -24,6 +24,18 @@ begin
 end
 $$;
 
-comment on function unschedule is
-  'Deletes a schedule. Existing jobs are not affected. Returns false if there was no such '
-  'schedule. Errors: 22023.';
+comment on function unschedule is $comment$
+Deletes a schedule.
+
+Existing jobs are not affected. Returns false if there was no such schedule.
+
+Arguments:
+  name: The name of the schedule.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.schedule('digest', 'emails', cron => '@daily');
+  select pgq_sql.unschedule('digest');
+  -- t
+$comment$;
