@@ -67,7 +67,7 @@ def reported():
 
 
 def test_the_manual_has_a_remedy_for_every_finding():
-    manual = (ROOT / "docs/howto/operate.md").read_text()
+    manual = (ROOT / "docs/reference/findings.md").read_text()
     row = r"^\| `([^`]+)` \| (?:error|warning|info)[^|]* \| [^|]+ \| [^|]+ \|$"
     assert sorted(re.findall(row, manual, re.MULTILINE)) == sorted(reported())
 
