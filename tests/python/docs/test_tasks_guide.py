@@ -18,8 +18,6 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.testing import assert_enqueued, async_drain, drain
 from support.servers import ROOT
 
-pytest_plugins = ["pytester"]
-
 BLOCK = re.compile(r"^```(\w+)\n(?:# (\S+\.py)\n)?(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
@@ -53,7 +51,7 @@ def test_worker_returns_the_result_and_creates_the_schedule(app, conn):
             worker.stop()
         running.result()
 
-    assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("delete_carts",)]
+    assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("remind",)]
 
 
 def test_options_and_bulk_calls(app, conn):
@@ -106,21 +104,3 @@ def test_enqueue_from_sql(app, conn):
     drain(app.client, app.tasks, reraise=True)
 
     assert app.send_receipt.job(1).result(timeout=0) == "sent 9.90"
-
-
-def test_example_test_passes(database, pytester, monkeypatch):
-    for file in ("app.py", "test_app.py"):
-        (pytester.path / file).write_text("".join(blocks("python", file)))
-    pytester.makeconftest(f"""
-        import pytest
-
-        @pytest.fixture
-        def pgq_database():
-            return {database!r}
-    """)
-    monkeypatch.setenv("PGQ_DSN", f"host={pytester.path}")  # no server, so the test needs bind
-    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-
-    result = pytester.runpytest_subprocess("-p", "pgq_sql")
-
-    result.assert_outcomes(passed=1)

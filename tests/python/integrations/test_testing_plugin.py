@@ -290,6 +290,7 @@ EXAMPLE = re.compile(r"^```python\n# (\S+\.py)\n(.*?)^```", re.MULTILINE | re.DO
 def test_the_guides_examples(pytester, run, server, monkeypatch):
     """Each example names its file in its first line. The plugin loads by its entry point."""
     monkeypatch.delenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD")
+    monkeypatch.setenv("PGQ_DSN", f"host={pytester.path}")  # no server, so the tasks need bind
     text = GUIDE.read_text()
     files = {}
     for name, example in EXAMPLE.findall(text):

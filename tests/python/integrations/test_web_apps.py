@@ -4,6 +4,7 @@ import asyncio
 import importlib
 import logging
 import re
+import subprocess
 import sys
 import threading
 from contextlib import asynccontextmanager
@@ -12,7 +13,7 @@ import pytest
 from psycopg import sql
 from starlette.testclient import TestClient
 
-from pgq_sql import VersionMismatch
+from pgq_sql import AsyncWorker, VersionMismatch
 from support.install_methods import NEWEST
 from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import ROOT, wait_until
@@ -45,11 +46,13 @@ def shop(conn):
 
 @pytest.fixture
 def app(database, tmp_path, monkeypatch):
-    """The module of the Starlette application."""
+    """The module of the FastAPI application."""
     write(tmp_path, "app.py")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setenv("PGQ_DSN", database)
-    yield importlib.import_module("app")
+    module = importlib.import_module("app")
+    yield module
+    asyncio.run(module.client.close())
     del sys.modules["app"]
 
 
@@ -81,7 +84,7 @@ def count(conn, table):
     return row[0]
 
 
-class TestStarlette:
+class TestFastApi:
     def test_every_block_names_its_file(self):
         text = GUIDE.read_text()
         assert len(BLOCK.findall(text)) == text.count("```python\n")
@@ -91,43 +94,56 @@ class TestStarlette:
         tasks = app.app.router.lifespan_context = Tasks(app.app.router.lifespan_context)
         with TestClient(app.app) as browser:
             assert browser.get("/healthz").json() == {"schema": NEWEST}
-            responses = [browser.post("/orders", json={"total": n}) for n in range(5)]
+            responses = [browser.post("/orders", params={"total": n}) for n in range(5)]
             assert [response.json() for response in responses] == [
                 {"order": n + 1} for n in range(5)
             ]
             wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], WAIT_TIMEOUT)
+        asyncio.run(app.client.close())
         assert tasks.left == set()
         assert threads() == []
         assert {fd: name for fd, name in files().items() if before.get(fd) != name} == {}
         assert [one for one in caplog.records if one.levelno >= logging.WARNING] == []
         assert count(shop, "pgq_sql.jobs") == 0
 
-    def test_a_request_that_fails_enqueues_nothing(self, app, shop, monkeypatch):
-        monkeypatch.setattr(app, "JSONResponse", None)  # not reached: after the commit
+    def test_a_request_that_fails_enqueues_nothing(self, app, shop):
+        shop.execute("alter table orders add unique (total) deferrable initially deferred")
+        shop.execute("insert into orders (total) values (1)")  # the request fails at its commit
         with TestClient(app.app, raise_server_exceptions=False) as browser:
-            assert browser.post("/orders", json={"total": None}).status_code == 500
-        assert count(shop, "orders") == 0
-        assert count(shop, "pgq_sql.jobs") == 0
+            assert browser.post("/orders", params={"total": 1}).status_code == 500
+        assert count(shop, "orders") == 1
+        assert shop.execute("select from pgq_sql.all_jobs").fetchall() == []
 
     def test_shutdown_waits_for_running_jobs(self, app, shop, monkeypatch):
         started, stopping = threading.Event(), threading.Event()
-        send, stop = app.send, app.AsyncWorker.stop
+        stop = AsyncWorker.stop
 
-        async def slow(job):
+        @app.tasks.task(queue="emails")
+        async def slow(order_id: int) -> None:
             started.set()
             await asyncio.to_thread(stopping.wait, WAIT_TIMEOUT)
-            await send(job)
+            await send(order_id)
 
         def stop_and_signal(worker, **options):
             stop(worker, **options)
             stopping.set()
 
+        send = app.send
         monkeypatch.setattr(app, "send", slow)
-        monkeypatch.setattr(app.AsyncWorker, "stop", stop_and_signal)
+        monkeypatch.setattr(AsyncWorker, "stop", stop_and_signal)
         with TestClient(app.app) as browser:
-            browser.post("/orders", json={"total": 1})
+            browser.post("/orders", params={"total": 1})
             assert started.wait(WAIT_TIMEOUT)
             assert mailed(shop) == []
+        assert mailed(shop) == [1]
+
+    @pytest.mark.slow
+    @pytest.mark.usefixtures("app")
+    def test_separate_worker(self, shop, client, tmp_path):
+        shop.execute("insert into orders (total) values (1)")
+        client.enqueue("emails", {"order_id": 1}, headers={"task": "send"})
+        command = [sys.executable, "-m", "pgq_sql", "worker", "app:tasks", "--until-idle"]
+        subprocess.run(command, cwd=tmp_path, timeout=4 * WAIT_TIMEOUT, check=True)
         assert mailed(shop) == [1]
 
     def test_database_outage(self, app, shop, server):
@@ -139,26 +155,26 @@ class TestStarlette:
             admin.execute(allow.format(name, False))
             kill(shop)
             wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
-            assert browser.get("/healthz").json() == {"error": "OperationalError"}
+            assert browser.get("/healthz").json() == {"detail": "OperationalError"}
             admin.execute(allow.format(name, True))
             wait_until(lambda: browser.get("/healthz").status_code == 200, WAIT_TIMEOUT)
             # SQLAlchemy has not connected yet, so its pool holds no broken connection.
-            browser.post("/orders", json={"total": 1})
+            browser.post("/orders", params={"total": 1})
             wait_until(lambda: mailed(shop) == [1], WAIT_TIMEOUT)
 
-    def test_missing_schema_is_reported(self, empty_database, app, monkeypatch):
-        monkeypatch.setattr(app, "DSN", empty_database)
+    def test_missing_schema_is_reported(self, app, conn):
+        conn.execute("drop schema pgq_sql cascade")
         with pytest.raises(VersionMismatch), TestClient(app.app) as browser:  # noqa: PT012
             wait_until(lambda: browser.get("/healthz").status_code == 503, WAIT_TIMEOUT)
-            wait_until(lambda: "ended" in browser.get("/healthz").json()["error"], WAIT_TIMEOUT)
+            wait_until(lambda: "ended" in browser.get("/healthz").json()["detail"], WAIT_TIMEOUT)
 
     def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
         with TestClient(app.app, raise_server_exceptions=False) as browser:
-            assert browser.post("/orders", json={"total": 1}).status_code == 500
+            assert browser.post("/orders", params={"total": 1}).status_code == 500
             assert count(conn, "orders") == 0
             conn.execute("select pgq_sql.create_queue('emails')")
-            assert browser.post("/orders", json={"total": 1}).status_code == 201
+            assert browser.post("/orders", params={"total": 1}).status_code == 201
             wait_until(lambda: mailed(conn) == [2], WAIT_TIMEOUT)
 
 
