@@ -36,7 +36,10 @@ def unfinished() -> int:
 def work() -> None:
     """Run a worker, as each process of the command `dramatiq` does."""
     broker.emit_after("process_boot")
-    worker = dramatiq.Worker(broker, worker_threads=job.SLOTS if job.SLEEP else 1)
+    # `worker_timeout` limits the pause after an empty poll, in milliseconds.
+    worker = dramatiq.Worker(
+        broker, worker_threads=job.SLOTS if job.SLEEP else 1, worker_timeout=50
+    )
     # This is the setting dramatiq_queue_prefetch. A worker sleeps whenever it reaches the limit.
     worker.queue_prefetch = 128 if job.SLEEP else 1000
     worker.start()
