@@ -1,0 +1,163 @@
+"""Runs the SQL and the commands of production.md, and checks claims of from-other-queues.md."""
+
+import json
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from pgq_sql import Client, Worker
+from pgq_sql.metrics import QueueMetrics, WorkerMetrics
+from support.cli import UNREACHABLE, pgq
+from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock, text_of
+from support.servers import wait_until
+
+PAGE = "docs/howto/production.md"
+
+APP = """
+import subprocess
+
+from pgq_sql import Client
+from pgq_sql.tasks import Tasks
+
+tasks = Tasks(Client())
+
+@tasks.task(queue="mails")
+def send() -> None:
+    subprocess.run("touch started; until [ -e go ]; do sleep 0.02; done", shell=True, check=True)
+
+tasks.schedule(send.prepare(), cron="@yearly")
+"""
+
+
+def run_commands(dsn, heading):
+    for line in code(f"{PAGE}#{heading}", "sh").splitlines():
+        pgq(dsn, *shlex.split(line)[1:])
+
+
+@pytest.fixture
+def roles(conn, database, role):
+    """Run the pipeline and the grants, and return a URI for each role of the page."""
+    run_commands(database, "Migrate in the deploy pipeline")
+    grants = code(f"{PAGE}#Create roles", "sql")
+    dsns = {name: role() for name in set(re.findall(r"shop_\w+", grants))}
+    conn.execute(re.sub(r"shop_\w+", lambda name: conninfo_to_dict(dsns[name[0]])["user"], grants))
+    return dsns
+
+
+def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, roles):
+    run_commands(database, "Migrate in the deploy pipeline")
+    run_commands(roles["shop_worker"], "Make sure that something sweeps")
+
+    run_sql(conn, f"{PAGE}#Set retry windows and retention", pause=0)
+
+
+def test_each_alert_query_detects_its_condition(conn, connect, roles):
+    monitor = connect(roles["shop_monitor"])
+    queries = [query for query, _ in STATEMENT.findall(code(f"{PAGE}#Set up alerts", "sql"))]
+    conn.execute("""
+        select pgq_sql.create_queue('letters');
+        select pgq_sql.create_queue('routed', dead_letter_queue => 'letters');
+    """)
+    # Sessions of other tests on the same server can cause findings about vacuum.
+    assert [monitor.execute(query).fetchall() for query in queries[1:]] == [[], []]
+
+    for queue in "mails", "routed":
+        conn.execute("select pgq_sql.enqueue_many(%s, array['1', '2']::jsonb[])", [queue])
+        conn.execute(
+            "select pgq_sql.dead_letter(job_id, token, 'no') from pgq_sql.claim(%s, 'me')", [queue]
+        )
+    set_clock(conn, "clock_timestamp()", 360)
+
+    findings, dead, letters = (monitor.execute(query).fetchall() for query in queries)
+    assert ("backlog", 'queue "mails"') in [row[:2] for row in findings]
+    assert (dead, letters) == ([("mails", 1)], [("routed", 1)])
+    assert "backlog" in pgq(roles["shop_monitor"], "doctor").out
+    assert pgq(UNREACHABLE, "doctor", fails=True).code == 3
+
+
+def test_alerts_name_existing_metrics(roles):
+    with Client(roles["shop_monitor"]) as client:
+        collectors = QueueMetrics(client), WorkerMetrics(Worker(client, {"mails": print}))
+        families = [family for collector in collectors for family in collector.collect()]
+    names = {one.name + ("_total" if one.type == "counter" else "") for one in families}
+
+    used = set(re.findall(r"pgq_(?!sql)\w+", text_of(f"{PAGE}#Set up alerts")))
+    assert used
+    assert used <= names
+
+
+def worker_command(source):
+    if source == "unit":
+        return shlex.split(re.search(r"(?m)^ExecStart=(.*)", code(PAGE, "ini"))[1])
+    if source == "container":
+        return json.loads(re.search(r"(?m)^CMD (.*)", code(PAGE, "dockerfile"))[1])
+    return shlex.split(code(f"{PAGE}#Plan connections", "sh"))
+
+
+@pytest.mark.parametrize("source", ["unit", "container", "pooler"])
+def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
+    dsn, log = roles["shop_worker"], tmp_path / "log"
+    (tmp_path / "app.py").write_text(APP)
+    subprocess.run(
+        [sys.executable, "-c", "import app; app.send.enqueue()"],
+        cwd=tmp_path,
+        env={**os.environ, "PGQ_DSN": roles["shop_web"]},
+        check=True,
+    )
+    local = {"8080": "0", "4": "1"}  # a free port and one child process
+    arguments = [
+        dsn if word.startswith("postgresql://") else local.get(word, word)
+        for word in worker_command(source)[1:]
+    ]
+
+    with (
+        log.open("w") as stderr,
+        subprocess.Popen(
+            [sys.executable, "-m", "pgq_sql", *arguments],
+            cwd=tmp_path,
+            env={**os.environ, "PGQ_DSN": dsn},
+            stderr=stderr,
+        ) as worker,
+    ):
+        try:
+            wait_until((tmp_path / "started").exists, timeout=60, message="the handler's start")
+            if source == "container":
+                port = re.search(r"/readyz on 127\.0\.0\.1 port (\d+)", log.read_text())[1]
+                probe = re.search(r"(?m)^  CMD (.*)", code(PAGE, "dockerfile"))[1]
+                probe = json.loads(probe.replace("8080", port))
+                subprocess.run([sys.executable, *probe[1:]], check=True)
+            worker.send_signal(signal.SIGTERM)
+            (tmp_path / "go").touch()
+            assert worker.wait(60) == 0
+        finally:
+            (tmp_path / "go").touch()
+            worker.kill()
+
+    assert queue_is_empty(conn)
+
+
+@pytest.mark.parametrize(
+    ("reports_failures", "claimed"), [(False, [20, 20, 4]), (True, [20, 20, 20])]
+)
+def test_expired_leases_slow_a_consumer_but_retries_do_not(conn, reports_failures, claimed):
+    conn.execute("""
+        select pgq_sql.create_queue('q');
+        select pgq_sql.enqueue('q') from generate_series(1, 20);
+    """)
+    counts = []
+    for minute in range(3):
+        set_clock(conn, "clock_timestamp()", 60 * minute)
+        conn.execute("select pgq_sql.sweep()")
+        jobs = conn.execute("select job_id, token from pgq_sql.claim('q', 'me', 20)").fetchall()
+        counts.append(len(jobs))
+        if reports_failures:
+            for job in jobs:
+                conn.execute("select pgq_sql.retry(%s, %s, 'failed')", job)
+
+    assert counts == claimed
