@@ -26702,9 +26702,7 @@ Raises the epoch, which is the high 32 bits of new tokens, and skips a million j
 
 Call it after a restore or failover that does not change the WAL timeline, before workers connect.
 Returns the new epoch, which is the greatest of the old epoch plus one, the hours since the start of
-2026, and `at_least`. Current leases stay valid.
-
-A rollback does not undo this call, so later examples would see other tokens.
+2026, and `at_least`. Current leases stay valid. A rollback does not undo the call.
 
 Arguments:
   at_least: A lower bound for the new epoch, from 0 to 2000000. Null sets none.

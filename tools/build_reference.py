@@ -29,9 +29,10 @@ HEAD = """\
 This page describes the [functions](#functions), [row types](#row-types) and [views](#views) of the
 schema. In psql, `\\df+ pgq_sql.ack` shows the same text for one function.
 
-Call functions by their qualified names, with named arguments. `null` for an option means its
-default. Errors have the SQLSTATEs of [the error table](errors.md). A role may call a function if it
-has one of the listed [capabilities](../howto/install.md#access).
+Call functions by their qualified names, with named arguments. Null for an optional argument means
+its default, unless the entry says otherwise. Errors have the SQLSTATEs of
+[the error table](errors.md). A role may call a function if it has one of the listed
+[capabilities](../howto/install.md#access).
 
 ## Functions by task
 
@@ -44,8 +45,9 @@ token 1, job 2 is ready, job 3 is dead and job 4 is done.
 ```sql
 {sample}```
 
-Each example is independent of the others, so run it between `begin` and `rollback`. A comment after
-a statement shows the row that it returns.
+Each example starts from this data, so run it between `begin` and `rollback`. Use a scratch
+database, because a rollback does not undo every call. A comment after a statement shows the row
+that it returns.
 
 ## Functions
 """
@@ -144,10 +146,7 @@ def functions(conn: Connection[tuple[object, ...]]) -> list[Function]:
             if not part.startswith("OUT "):
                 arguments[argument] = kind, default
         returns = f"({', '.join(outputs)})" if outputs else _plain(str(result))
-        if "\n" in str(text):
-            comment = parse(str(name), list(arguments), str(text))
-        else:  # OLD FORMAT
-            comment = Comment([str(text)], dict.fromkeys(arguments, ""), {}, "", "")
+        comment = parse(str(name), list(arguments), str(text))
         found.append(Function(str(name), arguments, returns, comment, str(capabilities)))
     return found
 
@@ -193,9 +192,8 @@ def _entry(function: Function) -> str:
         comment.errors,
         f"Capabilities: {function.capabilities}",
     )
-    blocks.append("\n".join(f"* {' '.join(fact.split())}" for fact in facts if fact))
-    if comment.example:  # OLD FORMAT
-        blocks.append(f"```sql\n{comment.example}\n```")
+    blocks.append("\n".join(f"* {' '.join(fact.split()).rstrip('.')}" for fact in facts if fact))
+    blocks.append(f"```sql\n{comment.example}\n```")
     return "".join(f"\n{block.rstrip()}\n" for block in blocks)
 
 

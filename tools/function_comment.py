@@ -41,7 +41,7 @@ def parse(function: str, arguments: Sequence[str], text: str) -> Comment:
 def _parts(text: str) -> Comment:
     head, _, example = text.strip("\n").partition("\n\nExample:\n")
     example = textwrap.dedent(example)
-    if f"{example}\n".count(";\n") == 0:
+    if ";\n" not in f"{example}\n":
         raise CommentError("end it with a blank line, `Example:` and statements with semicolons")
     paragraphs: list[str] = []
     lists: dict[str, dict[str, str]] = {}

@@ -55,8 +55,6 @@ def test_examples_run_on_the_sample_data(conn):
     failures = []
     for function in build_reference.functions(conn):
         example = function.comment.example
-        if not example:  # OLD FORMAT
-            continue
         conn.execute(reset)
         try:
             assert f"pgq_sql.{function.name}(" in example, "does not call the function"
