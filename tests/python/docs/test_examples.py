@@ -1,15 +1,11 @@
 """The code in the README and the manual returns what the pages show, at any reading pace."""
 
-import signal
-import subprocess
-import sys
 from importlib.metadata import distribution
 
 import psycopg
 import pytest
 
 from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
-from support.servers import wait_until
 
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 
@@ -19,28 +15,11 @@ def test_readme(conn, database, monkeypatch, pause):
     monkeypatch.setenv("PGQ_DSN", database)
 
     run_sql(conn, "README.md", pause)
-    exec(code("README.md", "python"), {})
+    names = {"__name__": "__main__"}
+    exec(code("README.md", "python"), names)
+    names["client"].close()
 
     assert conn.execute("select id from orders where mailed").fetchall() == [(8,)]
-    assert queue_is_empty(conn)
-
-
-@PACES
-def test_tutorial(conn, database, monkeypatch, tmp_path, pause):
-    monkeypatch.setenv("PGQ_DSN", database)
-    page, output = "docs/tutorial.md", tmp_path / "output"
-
-    run_sql(conn, page, pause)
-    command = [sys.executable, "-u", "-c", code(page, "python")]
-    with output.open("w") as stdout, subprocess.Popen(command, stdout=stdout) as worker:
-        try:
-            wait_until(output.read_text, timeout=60, message="the first greeting")
-            worker.send_signal(signal.SIGINT)
-            assert worker.wait(60) == 0
-        finally:
-            worker.kill()
-
-    assert code(page, "console").endswith(f"$ python greet.py\n{output.read_text()}")
     assert queue_is_empty(conn)
 
 

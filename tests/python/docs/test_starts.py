@@ -1,0 +1,98 @@
+"""The commands and code of docs/start/ work as written and print what the pages show."""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sysconfig
+from contextlib import contextmanager
+from importlib.metadata import metadata
+
+import psycopg
+import pytest
+from httpx2 import get
+
+from support import servers
+from support.install_methods import run
+from support.pages import code, queue_is_empty, run_sql, text_of
+from support.servers import wait_until
+
+PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
+
+
+def session(page):
+    """Return each command of the console blocks with the output that follows it."""
+    return re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", code(page, "console"))
+
+
+def shows(expected, output):
+    """Return whether the output has this text, in which … stands for any other."""
+    return re.search(".*".join(map(re.escape, expected.split("…"))), output, re.DOTALL)
+
+
+@contextmanager
+def until_ctrl_c(command, log):
+    with (
+        log.open("w") as file,
+        subprocess.Popen(shlex.split(command), stdout=file, stderr=file) as process,
+    ):
+        try:
+            yield log.read_text
+            process.send_signal(signal.SIGINT)
+            assert process.wait(60) == 0, log.read_text()
+        finally:
+            process.kill()
+
+
+def test_python(empty_database, tmp_path, monkeypatch):
+    monkeypatch.setenv("PGQ_DSN", empty_database)
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "app.py").write_text(code(PYTHON, "python"))
+
+    def follow(heading):
+        for command, expected in session(f"{PYTHON}#{heading}"):
+            if not command.startswith("export PGQ_DSN="):
+                output = subprocess.check_output(shlex.split(command), text=True)
+                assert shows(expected, output), output
+
+    follow("Install the schema")
+    follow("Enqueue a job")
+
+    ((command, expected),) = session(f"{PYTHON}#Run a worker")
+    with until_ctrl_c(command, tmp_path / "worker.log") as log:
+        follow("Get the result")
+        assert shows(expected, log()), log()
+
+    ((command, expected),) = session(f"{PYTHON}#Open the dashboard")
+    with until_ctrl_c(f"{command} --port 0", tmp_path / "web.log") as log:
+        wait_until(lambda: "\n" in log(), timeout=60, message="the dashboard's address")
+        (port,) = re.findall(r":(\d+)/", log())
+        assert log() == expected.replace("8642", port)
+        (url,) = re.findall(r"<(http:\S+)>", text_of(f"{PYTHON}#Open the dashboard"))
+        page = get(url.replace("8642", port), timeout=60, trust_env=False)
+
+    assert page.status_code == 200
+    assert "the mail server is down" in page.text
+    assert "sent to ada@example.com" in page.text
+
+
+@pytest.mark.parametrize("page", [PYTHON, "README.md"])
+def test_the_extras_exist(page):
+    named = ",".join(re.findall(r"pip install '\.\[(.*)\]'", text_of(page))).split(",")
+
+    assert set(named) <= set(metadata("pgq_sql").get_all("Provides-Extra"))
+
+
+@pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
+@pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
+def test_sql(empty_database, pause):
+    _create, (install, _), _connect = session(SQL)
+    arguments = [empty_database if word == "tutorial" else word for word in install.split()[1:]]
+
+    assert not run(servers.psql(), "-X", *arguments).err
+
+    with psycopg.connect(empty_database, autocommit=True) as conn:
+        run_sql(conn, SQL, pause)
+        assert queue_is_empty(conn)
