@@ -9260,6 +9260,46 @@ $$;
 
 comment on function _link_new_jobs is 'Private: sets the parent, dependencies and on_dead of newly inserted jobs.';
 
+-- _linked_children: returns the ids of a job's first n children after an id, in id order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
+--         If direction is -1, the order is descending.
+create or replace function _linked_children(
+  parent_id bigint,
+  after bigint,
+  n integer,
+  direction integer default 1
+)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+begin
+  if direction < 0 then
+    return array(
+      select l.on_id from link l
+      where l.job_id = parent_id and -l.on_id > -after and l.child
+      order by -l.on_id
+      limit n);
+  end if;
+  return array(
+    select l.on_id from link l
+    where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
+    order by -l.on_id desc
+    limit n);
+end
+$$;
+
+comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
+
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
 -- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
@@ -17329,102 +17369,6 @@ Example:
   -- 1
 $comment$;
 
--- _apply_queue_settings: applies and validates changes to the settings of a queue.
---
--- Locks:  none; callers hold _lock_queue_table.
--- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
---         would form a cycle.
--- Notes:  A null field of `given` keeps the value that _reset_queue_settings returns.
-create or replace function _apply_queue_settings(
-  before queue,
-  given queue,
-  dead_letter_queue text,
-  reset text[]
-)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  s queue;
-begin
-  perform _check_run_options(given.max_attempts, given.visibility_timeout, given.expires_in,
-    given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
-    given.retry_jitter);
-  perform _check_duration('keep_done', given.keep_done, forever => true);
-  perform _check_duration('keep_dead', given.keep_dead, forever => true);
-  if not given.max_payload between 1 and 268435455 then
-    raise exception 'max_payload is out of range'
-      using errcode = '22023',
-        detail = format('max_payload = %s', given.max_payload),
-        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
-  end if;
-  perform _check_limits(given.policy, given.max_running, given.rate_limit, given.rate_interval,
-    given.group_limit, given.dead_group);
-
-  s := _reset_queue_settings(before, reset);
-  s.max_attempts := coalesce(given.max_attempts, s.max_attempts);
-  s.visibility_timeout := coalesce(_fixed_interval(given.visibility_timeout), s.visibility_timeout);
-  s.retry_backoff := coalesce(given.retry_backoff, s.retry_backoff);
-  s.retry_factor := coalesce(given.retry_factor, s.retry_factor);
-  s.retry_delay := coalesce(_fixed_interval(given.retry_delay), s.retry_delay);
-  s.retry_max_delay := coalesce(_fixed_interval(given.retry_max_delay), s.retry_max_delay);
-  s.retry_jitter := coalesce(given.retry_jitter, s.retry_jitter);
-  s.expires_in := coalesce(_fixed_interval(given.expires_in), s.expires_in);
-  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(given.keep_done), s.keep_done), '0');
-  s.keep_dead := coalesce(_fixed_interval_or_inf(given.keep_dead), s.keep_dead);
-  s.policy := coalesce(given.policy, s.policy);
-  s.max_running := coalesce(given.max_running, s.max_running);
-  s.rate_limit := coalesce(given.rate_limit, s.rate_limit);
-  s.rate_interval := coalesce(_fixed_interval(given.rate_interval), s.rate_interval);
-  s.group_limit := coalesce(given.group_limit, s.group_limit);
-  s.dead_group := coalesce(given.dead_group, s.dead_group);
-  s.notify := coalesce(given.notify, s.notify);
-  s.max_payload := coalesce(given.max_payload, s.max_payload);
-
-  if dead_letter_queue is not null then
-    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
-    if exists (
-      with recursive chain (id) as (
-        select s.dead_letter_queue_id
-        union
-        select (select q.dead_letter_queue_id from queue q where q.id = w.id and q.current)
-        from chain w
-      )
-      select from chain w where w.id = s.id)
-    then
-      raise exception 'dead_letter_queue would create a cycle'
-        using errcode = 'JQ004',
-          detail = format('dead_letter_queue "%s"', dead_letter_queue),
-          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
-    end if;
-  end if;
-  if s.group_limit > 1 and _policy_serializes(s.policy) then
-    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
-      using errcode = '22023',
-        detail = format('group_limit = %s', s.group_limit),
-        hint = 'Reset policy or group_limit.';
-  end if;
-  if _policy_serializes(s.policy)
-    and exists (select from group_setting g where g.queue_id = s.id and g.group_limit > 1)
-  then
-    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
-      using errcode = '22023',
-        detail = 'A group of the queue has a higher group_limit of its own.',
-        hint = 'The view group_settings lists such groups. Remove the limit with set_group_limits.';
-  end if;
-  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
-    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
-      using errcode = '22023',
-        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
-  end if;
-  return s;
-end
-$$;
-
-comment on function _apply_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
-
 -- _cancel_locked: cancels jobs that the caller has locked, and returns the count. The ids must
 -- include all live descendants.
 --
@@ -17483,94 +17427,6 @@ end
 $$;
 
 comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
-
--- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_limits(
-  policy text,
-  max_running integer,
-  rate_limit integer,
-  rate_interval interval,
-  group_limit integer,
-  dead_group text
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  name text;
-  value integer;
-begin
-  select l.name, l.value into name, value
-  from (values ('max_running', max_running), ('rate_limit', rate_limit)) l (name, value)
-  where l.value not between 1 and 10000;
-  if found then
-    raise exception '% is out of range', name
-      using errcode = '22023',
-        detail = format('%s = %s', name, value),
-        hint =
-          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
-          'queue, use pause_queue.';
-  end if;
-  perform _check_group_limit('group_limit', group_limit, 10000);
-  perform _check_duration('rate_interval', rate_interval);
-  if rate_interval < interval '1 ms' then
-    raise exception 'rate_interval is out of range'
-      using errcode = '22023',
-        detail = format('rate_interval = %s', rate_interval),
-        hint = 'The minimum is 1 ms.';
-  end if;
-  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
-  perform _check_choice('dead_group', dead_group, '{skip,block}');
-end
-$$;
-
-comment on function _check_limits is 'Private: validates the policy, limits and group settings of a queue. Null is accepted.';
-
--- _check_queue_options: validates `options` of create_queue and alter_queue.
---
--- Locks:  none.
--- Raises: as _check_options; 22023 for an invalid value.
-create or replace function _check_queue_options(options jsonb)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  perform _check_options(
-    case jsonb_typeof(options) when 'object' then options - _queue_option_names() else options end);
-  if options ? 'max_run_time' then
-    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
-  end if;
-  if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
-    raise exception 'group_order is % but must be "fifo" or "round_robin"',
-      left(options['group_order']::text, 50) using errcode = '22023';
-  end if;
-  if options ? 'group_rate_interval' then
-    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
-  end if;
-  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
-    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
-  then
-    raise exception
-      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
-      left(options['group_rate_limit']::text, 50) using errcode = '22023';
-  end if;
-  if options['max_backlog'] <> 'null'
-    and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
-  then
-    raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
-      left(options['max_backlog']::text, 50) using errcode = '22023';
-  end if;
-end
-$$;
-
-comment on function _check_queue_options is 'Private: validates `options` of create_queue and alter_queue.';
 
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
@@ -17731,162 +17587,6 @@ $$;
 
 comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
 
--- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A new option also needs a check in _check_queue_options.
-create or replace function _queue_option_names()
-returns text[]
-language sql
-immutable
-return array[
-  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
-
-comment on function _queue_option_names is 'Private: returns the keys that `options` of create_queue and alter_queue may have.';
-
--- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
--- are deleted only if `running` is true.
---
--- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
--- Raises: nothing.
--- Notes:  Their children in other queues continue without a parent.
-create or replace function _remove_jobs(queue_id bigint, running boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  ids bigint[];
-  linked bigint[];
-  items loose_end[];
-begin
-  with removed as (
-    delete from job j
-    where j.id = any (array(
-      select x.id
-      from job x
-      where x.lane_id between _first_lane(_remove_jobs.queue_id)
-          and _last_lane(_remove_jobs.queue_id)
-        and x.lane_id > 0
-        and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
-      for update
-    ))
-    returning j.id, j.linked,
-      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
-  )
-  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
-    array_agg(r.item) filter (where (r.item).job_id > 0)
-  into ids, linked, items
-  from removed r;
-  perform _clean_up_jobs('cancelled', items, linked, ids);
-  return coalesce(cardinality(ids), 0)::bigint;
-end
-$$;
-
-comment on function _remove_jobs is 'Private: deletes the jobs of a queue without history, and returns the count. Running jobs are deleted only if `running` is true.';
-
--- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
--- new queue, which gets all defaults.
---
--- Locks:  none.
--- Raises: 22023 for an unknown name.
-create or replace function _reset_queue_settings(settings queue, reset text[])
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  defaults constant jsonb := '{
-    "max_attempts": 5,
-    "visibility_timeout": "30 s",
-    "retry_backoff": "exponential",
-    "retry_factor": 2,
-    "retry_delay": "500 ms",
-    "retry_max_delay": "5 min",
-    "retry_jitter": "[0.8,1.2]",
-    "expires_in": null,
-    "keep_done": null,
-    "keep_dead": "336 hours",
-    "dead_letter_queue": null,
-    "policy": "standard",
-    "max_running": null,
-    "rate_limit": null,
-    "rate_interval": "1 s",
-    "group_limit": 1,
-    "dead_group": "skip",
-    "notify": true,
-    "max_payload": 1048576
-  }'::jsonb;
-  unknown text;
-begin
-  select r into unknown
-  from unnest(reset) r
-  where r is null or not (defaults ? r or r = any (_queue_option_names()))
-  limit 1;
-  if found then
-    raise exception 'no such setting'
-      using errcode = '22023',
-        detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
-  end if;
-  if 'dead_letter_queue' = any (reset) then
-    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
-  end if;
-  return jsonb_populate_record(settings, (
-    select jsonb_object_agg(d.key, d.value)
-    from jsonb_each(defaults) d
-    where settings.id is null or d.key = any (reset)));
-end
-$$;
-
-comment on function _reset_queue_settings is 'Private: restores the named settings to their defaults. Null settings stand for a new queue, which gets all defaults.';
-
--- _set_queue_options: stores validated queue options, and returns whether any changed.
---
--- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
--- Raises: nothing.
--- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
---         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
-create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_column
-declare
-  removed boolean;
-begin
-  if options ->> 'max_run_time' is not null then
-    perform _flag_queue_side_rows(_set_queue_options.queue_id);
-  end if;
-  if options['group_rate_limit'] = to_jsonb(unlimited()) then
-    options['group_rate_limit'] := 'null';
-  end if;
-  delete from queue_option o
-  where o.queue_id = _set_queue_options.queue_id
-    and coalesce(options -> o.name = 'null', o.name = any (reset));
-  removed := found;
-  insert into queue_option as o (queue_id, name, value)
-  select _set_queue_options.queue_id, e.key, e.value
-  from jsonb_each(options) e
-  where e.value <> 'null'
-  on conflict (queue_id, name) do update set value = excluded.value where o.value <> excluded.value;
-  return removed or found;
-end
-$$;
-
-comment on function _set_queue_options is 'Private: stores validated queue options, and returns whether any changed.';
-
 -- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
 --
 -- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
@@ -17965,128 +17665,6 @@ end
 $$;
 
 comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
-
--- alter_queue: changes the settings of a queue by adding a new version of them.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
---         dead_letter_queue is given above READ COMMITTED.
-create or replace function alter_queue(
-  queue text,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  expires_in interval default null,
-  keep_done interval default null,
-  keep_dead interval default null,
-  dead_letter_queue text default null,
-  policy text default null,
-  max_running integer default null,
-  rate_limit integer default null,
-  rate_interval interval default null,
-  group_limit integer default null,
-  dead_group text default null,
-  notify boolean default null,
-  max_payload integer default null,
-  reset text[] default '{}',
-  options jsonb default '{}'
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  before queue;
-  given queue;
-  updated queue;
-  options_changed boolean;
-begin
-  perform _check_caller('alter_queue');
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  before := _find_queue(queue);
-  perform _check_queue_options(options);
-  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
-    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
-    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
-    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
-  into given;
-  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
-  options_changed := _set_queue_options(before.id, options, reset);
-  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
-    or reset && '{group_rate_limit,group_rate_interval}')
-  then
-    perform _wake_groups(before, null);
-  end if;
-  if updated is not distinct from before then
-    return options_changed;
-  end if;
-  update queue q set current = false where q.version = before.version;
-  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  updated.created_at := _now();
-  insert into queue overriding system value values (updated.*);
-  if (updated.max_running, updated.rate_limit, updated.rate_interval)
-    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
-  then
-    -- The next claim recomputes the usage.
-    delete from throttle t where t.queue_id = updated.id;
-  end if;
-  if updated.group_limit > before.group_limit then
-    -- Later claims unpark any jobs beyond the first batch.
-    perform _defer_group_unparks(updated);
-    perform _retry_unparks(updated.id, 1000);
-  end if;
-  return true;
-end
-$$;
-
-comment on function alter_queue is $comment$
-Changes the settings of a queue.
-
-Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
-defaults are those of `create_queue`.
-
-Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
-`dead_letter_queue` apply immediately.
-
-Arguments:
-  queue: The name of the queue.
-  max_attempts: The maximum number of attempts of a job, including the first.
-  visibility_timeout: The duration of a lease.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
-  retry_factor: The growth factor of exponential backoff.
-  retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter.
-  retry_jitter: The range of a random factor on each retry delay.
-  expires_in: How long after its run time an unfinished job expires.
-  keep_done: How long done and cancelled jobs are kept.
-  keep_dead: How long dead jobs are kept.
-  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
-    to this queue.
-  policy: The limit on jobs per dedup key.
-  max_running: The maximum number of running jobs.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`.
-  rate_interval: The window of `rate_limit`.
-  group_limit: The maximum number of running jobs per group.
-  dead_group: What a dead job does to its group: `skip` or `block`.
-  notify: Whether idle consumers are notified of new jobs.
-  max_payload: The maximum size of a payload in bytes of JSON text.
-  reset: The names of settings to restore to their defaults, and of options to remove.
-  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
-    option.
-
-Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
-
-Example:
-  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
-  -- t
-$comment$;
 
 -- cancel: cancels a job, even if it is running.
 --
@@ -18186,133 +17764,6 @@ Example:
   -- 2
 $comment$;
 
--- create_queue: creates a queue if it does not exist.
---
--- Locks:  as _lock_queue_table, unless the queue exists.
--- Raises: 22023 for an invalid name or setting; JQ001 no such dead-letter queue; JQ005 unknown
---         option; 25001 if dead_letter_queue is given above READ COMMITTED.
--- Notes:  An existing queue is left unchanged, so every deployment can repeat the call.
-create or replace function create_queue(
-  queue text,
-  max_attempts integer default null,
-  visibility_timeout interval default null,
-  retry_backoff text default null,
-  retry_factor double precision default null,
-  retry_delay interval default null,
-  retry_max_delay interval default null,
-  retry_jitter numrange default null,
-  expires_in interval default null,
-  keep_done interval default null,
-  keep_dead interval default null,
-  dead_letter_queue text default null,
-  policy text default null,
-  max_running integer default null,
-  rate_limit integer default null,
-  rate_interval interval default null,
-  group_limit integer default null,
-  dead_group text default null,
-  notify boolean default null,
-  max_payload integer default null,
-  options jsonb default '{}'
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  given queue;
-  created queue;
-begin
-  perform _check_caller('create_queue');
-  perform _check_queue_name(queue);
-  perform _check_queue_options(options);
-  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
-    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
-    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
-    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
-  into given;
-  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
-  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
-    return false;
-  end if;
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  if dead_letter_queue is not null then
-    -- It may have been dropped before the lock was granted.
-    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
-  end if;
-  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
-  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
-  created.current := true;
-  created.name := queue;
-  created.paused := false;
-  created.created_at := _now();
-  insert into queue overriding system value values (created.*)
-  on conflict (name) where current do nothing;
-  if not found then
-    return false;
-  end if;
-  insert into lane (id) values (_lane_id(created.id));
-  perform _set_queue_options(created.id, options, '{}');
-  return true;
-end
-$$;
-
-comment on function create_queue is $comment$
-Creates a queue if it does not exist.
-
-Returns false and changes nothing if the queue exists. A null setting takes the default that its
-description names. Intervals are 0 to 9007199254740 ms.
-
-Arguments:
-  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
-    with `pgq.`.
-  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
-    5.
-  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
-  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
-    `exponential`.
-  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
-  retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
-  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
-    `[0.8,1.2]`.
-  expires_in: How long after its run time an unfinished job expires. Null means never.
-  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
-  keep_dead: How long dead jobs are kept. Null means 14 days.
-  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
-  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
-    `exclusive`, as the view `queues` describes them. Null means `standard`.
-  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
-  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
-    means no limit.
-  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
-  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
-    1.
-  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
-    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
-  notify: Whether idle consumers are notified of new jobs. Null means true.
-  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
-  options: A JSON object with any of the keys below. The view `queue_options` shows them.
-
-Options:
-  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
-    visit the groups of a priority in turn.
-  group_rate_limit: The maximum number of attempts of one group that start in any
-    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
-  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
-  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
-  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
-
-Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
-
-Example:
-  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
-  -- t
-$comment$;
-
 -- dead_letter_job: dead-letters a job that is not running, and its descendants.
 --
 -- Locks:  as _lock_jobs, _record_errors and _dead_letter_jobs.
@@ -18408,88 +17859,6 @@ Example:
   -- discarded
 $comment$;
 
--- drop_queue: drops a queue, and with force its live jobs.
---
--- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
---         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
--- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
---         for nulls; 25001 above READ COMMITTED.
--- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
---         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
---         them.
-create or replace function drop_queue(queue text, force boolean default false)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target queue;
-  other text;
-  dropped bigint := 0::bigint;
-begin
-  perform _check_caller('drop_queue');
-  if force is null then
-    raise exception 'force must not be null' using errcode = '22023';
-  end if;
-  perform _lock_queue_table(linking => true);
-  target := _find_queue(queue);
-  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
-  if found then
-    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
-      using errcode = 'JQ004',
-        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
-        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
-  end if;
-  if not force and exists (
-    select from job j
-    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
-  then
-    raise exception 'the queue has jobs'
-      using errcode = 'JQ004',
-        detail = format('queue "%s"', queue),
-        hint = 'Wait for the jobs to finish, or use force => true.';
-  end if;
-  update queue q set current = false where q.version = target.version;
-  delete from subscription s where s.queue_id = target.id;
-  delete from dedup d where d.queue_id = target.id;
-  if force then
-    dropped := _remove_jobs(target.id, running => true);
-  end if;
-  perform _delete_queue_rows(target.id, null);
-  -- A locked row expires with its minute.
-  delete from queue_minute m
-  where m.ctid = any (array(
-    select o.ctid from queue_minute o
-    where o.minute > '-infinity' and o.queue_id = target.id
-    for update skip locked));
-  return dropped;
-end
-$$;
-
-comment on function drop_queue is $comment$
-Drops a queue and its subscriptions.
-
-Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another.
-
-Arguments:
-  queue: The name of the queue.
-  force: Whether to delete the live jobs, including running ones. If false, the queue must have
-    none.
-
-Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
-
-Example:
-  select pgq_sql.drop_queue('emails', force => true);
-  -- 2
-$comment$;
-
 -- pause_children: suspends the children of a job.
 --
 -- Locks:  as suspend, for each.
@@ -18541,44 +17910,6 @@ Example:
   select pgq_sql.enqueue('emails', parent_id => 2);
   select pgq_sql.pause_children(job_id => 2);
   -- 1
-$comment$;
-
--- pause_queue: stops claims from a queue until resume_queue.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
-create or replace function pause_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = true where q.version = target.version and not q.paused;
-  return found;
-end
-$$;
-
-comment on function pause_queue is $comment$
-Pauses a queue, so that claims return no jobs until `resume_queue`.
-
-Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
-
-Arguments:
-  queue: The name of the queue.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.pause_queue('emails');
-  -- t
 $comment$;
 
 -- promote: makes a scheduled job ready now.
@@ -18642,40 +17973,6 @@ Example:
   select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
   select pgq_sql.promote(job_id => 2);
   -- promoted
-$comment$;
-
--- purge_queue: deletes all jobs of a queue that are not running.
---
--- Locks:  as _remove_jobs. Waits for a concurrent claim and then skips its jobs.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Parents and dependents see the deleted jobs as cancelled.
-create or replace function purge_queue(queue text)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-begin
-  perform _check_caller('purge_queue');
-  return _remove_jobs((_find_queue(queue)).id, running => false);
-end
-$$;
-
-comment on function purge_queue is $comment$
-Deletes all live jobs of a queue that are not running.
-
-This includes jobs with an expired lease. The jobs are not kept as done or dead jobs. Returns the
-number deleted.
-
-Arguments:
-  queue: The name of the queue.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.purge_queue('emails');
-  -- 1
 $comment$;
 
 -- release_dedup_key: frees a dedup key without changing the job that holds it.
@@ -19066,48 +18363,6 @@ Example:
   -- 1
 $comment$;
 
--- resume_queue: resumes a paused queue.
---
--- Locks:  as _lock_queue_table.
--- Raises: JQ001 no such queue; 22023 for null.
-create or replace function resume_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('resume_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = false where q.version = target.version and q.paused;
-  if not found then
-    return false;
-  end if;
-  perform _notify_if_idle(target.id);
-  return true;
-end
-$$;
-
-comment on function resume_queue is $comment$
-Resumes a paused queue and notifies idle consumers.
-
-Returns false if the queue was not paused.
-
-Arguments:
-  queue: The name of the queue.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.pause_queue('emails');
-  select pgq_sql.resume_queue('emails');
-  -- t
-$comment$;
-
 -- suspend: prevents a job from being claimed until resume.
 --
 -- Locks:  the job's row; as _unpark_group_jobs.
@@ -19155,6 +18410,1472 @@ Errors: 22023.
 Example:
   select pgq_sql.suspend(job_id => 2);
   -- suspended
+$comment$;
+
+-- _apply_queue_settings: applies and validates changes to the settings of a queue.
+--
+-- Locks:  none; callers hold _lock_queue_table.
+-- Raises: 22023 for invalid settings; JQ001 no such dead-letter queue; JQ004 if dead-letter queues
+--         would form a cycle.
+-- Notes:  A null field of `given` keeps the value that _reset_queue_settings returns.
+create or replace function _apply_queue_settings(
+  before queue,
+  given queue,
+  dead_letter_queue text,
+  reset text[]
+)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  s queue;
+begin
+  perform _check_run_options(given.max_attempts, given.visibility_timeout, given.expires_in,
+    given.retry_backoff, given.retry_factor, given.retry_delay, given.retry_max_delay,
+    given.retry_jitter);
+  perform _check_duration('keep_done', given.keep_done, forever => true);
+  perform _check_duration('keep_dead', given.keep_dead, forever => true);
+  if not given.max_payload between 1 and 268435455 then
+    raise exception 'max_payload is out of range'
+      using errcode = '22023',
+        detail = format('max_payload = %s', given.max_payload),
+        hint = 'The range is 1 to 268435455 bytes, the size limit of jsonb.';
+  end if;
+  perform _check_limits(given.policy, given.max_running, given.rate_limit, given.rate_interval,
+    given.group_limit, given.dead_group);
+
+  s := _reset_queue_settings(before, reset);
+  s.max_attempts := coalesce(given.max_attempts, s.max_attempts);
+  s.visibility_timeout := coalesce(_fixed_interval(given.visibility_timeout), s.visibility_timeout);
+  s.retry_backoff := coalesce(given.retry_backoff, s.retry_backoff);
+  s.retry_factor := coalesce(given.retry_factor, s.retry_factor);
+  s.retry_delay := coalesce(_fixed_interval(given.retry_delay), s.retry_delay);
+  s.retry_max_delay := coalesce(_fixed_interval(given.retry_max_delay), s.retry_max_delay);
+  s.retry_jitter := coalesce(given.retry_jitter, s.retry_jitter);
+  s.expires_in := coalesce(_fixed_interval(given.expires_in), s.expires_in);
+  s.keep_done := nullif(coalesce(_fixed_interval_or_inf(given.keep_done), s.keep_done), '0');
+  s.keep_dead := coalesce(_fixed_interval_or_inf(given.keep_dead), s.keep_dead);
+  s.policy := coalesce(given.policy, s.policy);
+  s.max_running := coalesce(given.max_running, s.max_running);
+  s.rate_limit := coalesce(given.rate_limit, s.rate_limit);
+  s.rate_interval := coalesce(_fixed_interval(given.rate_interval), s.rate_interval);
+  s.group_limit := coalesce(given.group_limit, s.group_limit);
+  s.dead_group := coalesce(given.dead_group, s.dead_group);
+  s.notify := coalesce(given.notify, s.notify);
+  s.max_payload := coalesce(given.max_payload, s.max_payload);
+
+  if dead_letter_queue is not null then
+    s.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+    if exists (
+      with recursive chain (id) as (
+        select s.dead_letter_queue_id
+        union
+        select (select q.dead_letter_queue_id from queue q where q.id = w.id and q.current)
+        from chain w
+      )
+      select from chain w where w.id = s.id)
+    then
+      raise exception 'dead_letter_queue would create a cycle'
+        using errcode = 'JQ004',
+          detail = format('dead_letter_queue "%s"', dead_letter_queue),
+          hint = 'Choose a queue whose dead letters do not lead back to this queue.';
+    end if;
+  end if;
+  if s.group_limit > 1 and _policy_serializes(s.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = format('group_limit = %s', s.group_limit),
+        hint = 'Reset policy or group_limit.';
+  end if;
+  if _policy_serializes(s.policy)
+    and exists (select from group_setting g where g.queue_id = s.id and g.group_limit > 1)
+  then
+    raise exception 'group_limit must be 1 with queue policy "%"', s.policy
+      using errcode = '22023',
+        detail = 'A group of the queue has a higher group_limit of its own.',
+        hint = 'The view group_settings lists such groups. Remove the limit with set_group_limits.';
+  end if;
+  if s.dead_group = 'block' and s.dead_letter_queue_id is not null then
+    raise exception 'dead_group "block" is not allowed with a dead_letter_queue'
+      using errcode = '22023',
+        hint = 'Reset one of the settings. Only jobs in dead_jobs can block a group.';
+  end if;
+  return s;
+end
+$$;
+
+comment on function _apply_queue_settings is 'Private: applies and validates changes to the settings of a queue.';
+
+-- _check_limits: validates the policy, limits and group settings of a queue. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_limits(
+  policy text,
+  max_running integer,
+  rate_limit integer,
+  rate_interval interval,
+  group_limit integer,
+  dead_group text
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  name text;
+  value integer;
+begin
+  select l.name, l.value into name, value
+  from (values ('max_running', max_running), ('rate_limit', rate_limit)) l (name, value)
+  where l.value not between 1 and 10000;
+  if found then
+    raise exception '% is out of range', name
+      using errcode = '22023',
+        detail = format('%s = %s', name, value),
+        hint =
+          'The range is 1 to 10000. To remove a limit, use alter_queue with reset. To stop a '
+          'queue, use pause_queue.';
+  end if;
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_duration('rate_interval', rate_interval);
+  if rate_interval < interval '1 ms' then
+    raise exception 'rate_interval is out of range'
+      using errcode = '22023',
+        detail = format('rate_interval = %s', rate_interval),
+        hint = 'The minimum is 1 ms.';
+  end if;
+  perform _check_choice('policy', policy, '{standard,short,singleton,stately,exclusive}');
+  perform _check_choice('dead_group', dead_group, '{skip,block}');
+end
+$$;
+
+comment on function _check_limits is 'Private: validates the policy, limits and group settings of a queue. Null is accepted.';
+
+-- _check_queue_options: validates `options` of create_queue and alter_queue.
+--
+-- Locks:  none.
+-- Raises: as _check_options; 22023 for an invalid value.
+create or replace function _check_queue_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - _queue_option_names() else options end);
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
+    raise exception 'group_order is % but must be "fifo" or "round_robin"',
+      left(options['group_order']::text, 50) using errcode = '22023';
+  end if;
+  if options ? 'group_rate_interval' then
+    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
+  end if;
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
+    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
+  then
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
+      left(options['group_rate_limit']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_backlog'] <> 'null'
+    and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
+  then
+    raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
+      left(options['max_backlog']::text, 50) using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_queue_options is 'Private: validates `options` of create_queue and alter_queue.';
+
+-- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A new option also needs a check in _check_queue_options.
+create or replace function _queue_option_names()
+returns text[]
+language sql
+immutable
+return array[
+  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
+
+comment on function _queue_option_names is 'Private: returns the keys that `options` of create_queue and alter_queue may have.';
+
+-- _remove_jobs: deletes the jobs of a queue without history, and returns the count. Running jobs
+-- are deleted only if `running` is true.
+--
+-- Locks:  the rows, in the order of _subtree_ids; as _clean_up_jobs.
+-- Raises: nothing.
+-- Notes:  Their children in other queues continue without a parent.
+create or replace function _remove_jobs(queue_id bigint, running boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  linked bigint[];
+  items loose_end[];
+begin
+  with removed as (
+    delete from job j
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.lane_id between _first_lane(_remove_jobs.queue_id)
+          and _last_lane(_remove_jobs.queue_id)
+        and x.lane_id > 0
+        and (running or x.lease_until is null or x.lease_until <= clock)
+      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
+      for update
+    ))
+    returning j.id, j.linked,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  )
+  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
+    array_agg(r.item) filter (where (r.item).job_id > 0)
+  into ids, linked, items
+  from removed r;
+  perform _clean_up_jobs('cancelled', items, linked, ids);
+  return coalesce(cardinality(ids), 0)::bigint;
+end
+$$;
+
+comment on function _remove_jobs is 'Private: deletes the jobs of a queue without history, and returns the count. Running jobs are deleted only if `running` is true.';
+
+-- _reset_queue_settings: restores the named settings to their defaults. Null settings stand for a
+-- new queue, which gets all defaults.
+--
+-- Locks:  none.
+-- Raises: 22023 for an unknown name.
+create or replace function _reset_queue_settings(settings queue, reset text[])
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  defaults constant jsonb := '{
+    "max_attempts": 5,
+    "visibility_timeout": "30 s",
+    "retry_backoff": "exponential",
+    "retry_factor": 2,
+    "retry_delay": "500 ms",
+    "retry_max_delay": "5 min",
+    "retry_jitter": "[0.8,1.2]",
+    "expires_in": null,
+    "keep_done": null,
+    "keep_dead": "336 hours",
+    "dead_letter_queue": null,
+    "policy": "standard",
+    "max_running": null,
+    "rate_limit": null,
+    "rate_interval": "1 s",
+    "group_limit": 1,
+    "dead_group": "skip",
+    "notify": true,
+    "max_payload": 1048576
+  }'::jsonb;
+  unknown text;
+begin
+  select r into unknown
+  from unnest(reset) r
+  where r is null or not (defaults ? r or r = any (_queue_option_names()))
+  limit 1;
+  if found then
+    raise exception 'no such setting'
+      using errcode = '22023',
+        detail = format('reset names "%s"', left(unknown, 200)),
+        hint = 'Use the names of alter_queue''s arguments.';
+  end if;
+  if 'dead_letter_queue' = any (reset) then
+    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
+  end if;
+  return jsonb_populate_record(settings, (
+    select jsonb_object_agg(d.key, d.value)
+    from jsonb_each(defaults) d
+    where settings.id is null or d.key = any (reset)));
+end
+$$;
+
+comment on function _reset_queue_settings is 'Private: restores the named settings to their defaults. Null settings stand for a new queue, which gets all defaults.';
+
+-- _set_queue_options: stores validated queue options, and returns whether any changed.
+--
+-- Locks:  the rows of queue_option. The caller has called _lock_queue_table.
+-- Raises: nothing.
+-- Notes:  An option is removed if its value is JSON null, or if reset names it and it has no value.
+--         A queue without group_rate_limit has no rate, so unlimited() also removes that option.
+create or replace function _set_queue_options(queue_id bigint, options jsonb, reset text[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  removed boolean;
+begin
+  if options ->> 'max_run_time' is not null then
+    perform _flag_queue_side_rows(_set_queue_options.queue_id);
+  end if;
+  if options['group_rate_limit'] = to_jsonb(unlimited()) then
+    options['group_rate_limit'] := 'null';
+  end if;
+  delete from queue_option o
+  where o.queue_id = _set_queue_options.queue_id
+    and coalesce(options -> o.name = 'null', o.name = any (reset));
+  removed := found;
+  insert into queue_option as o (queue_id, name, value)
+  select _set_queue_options.queue_id, e.key, e.value
+  from jsonb_each(options) e
+  where e.value <> 'null'
+  on conflict (queue_id, name) do update set value = excluded.value where o.value <> excluded.value;
+  return removed or found;
+end
+$$;
+
+comment on function _set_queue_options is 'Private: stores validated queue options, and returns whether any changed.';
+
+-- alter_queue: changes the settings of a queue by adding a new version of them.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
+--         dead_letter_queue is given above READ COMMITTED.
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+begin
+  perform _check_caller('alter_queue');
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  before := _find_queue(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}')
+  then
+    perform _wake_groups(before, null);
+  end if;
+  if updated is not distinct from before then
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim recomputes the usage.
+    delete from throttle t where t.queue_id = updated.id;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _defer_group_unparks(updated);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
+end
+$$;
+
+comment on function alter_queue is $comment$
+Changes the settings of a queue.
+
+Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
+defaults are those of `create_queue`.
+
+Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
+`dead_letter_queue` apply immediately.
+
+Arguments:
+  queue: The name of the queue.
+  max_attempts: The maximum number of attempts of a job, including the first.
+  visibility_timeout: The duration of a lease.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  expires_in: How long after its run time an unfinished job expires.
+  keep_done: How long done and cancelled jobs are kept.
+  keep_dead: How long dead jobs are kept.
+  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
+    to this queue.
+  policy: The limit on jobs per dedup key.
+  max_running: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  group_limit: The maximum number of running jobs per group.
+  dead_group: What a dead job does to its group: `skip` or `block`.
+  notify: Whether idle consumers are notified of new jobs.
+  max_payload: The maximum size of a payload in bytes of JSON text.
+  reset: The names of settings to restore to their defaults, and of options to remove.
+  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
+    option.
+
+Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
+  -- t
+$comment$;
+
+-- create_queue: creates a queue if it does not exist.
+--
+-- Locks:  as _lock_queue_table, unless the queue exists.
+-- Raises: 22023 for an invalid name or setting; JQ001 no such dead-letter queue; JQ005 unknown
+--         option; 25001 if dead_letter_queue is given above READ COMMITTED.
+-- Notes:  An existing queue is left unchanged, so every deployment can repeat the call.
+create or replace function create_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  given queue;
+  created queue;
+begin
+  perform _check_caller('create_queue');
+  perform _check_queue_name(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
+  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
+    return false;
+  end if;
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  insert into queue overriding system value values (created.*)
+  on conflict (name) where current do nothing;
+  if not found then
+    return false;
+  end if;
+  insert into lane (id) values (_lane_id(created.id));
+  perform _set_queue_options(created.id, options, '{}');
+  return true;
+end
+$$;
+
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
+
+-- drop_queue: drops a queue, and with force its live jobs.
+--
+-- Locks:  as _lock_queue_table; its subscriptions; its rows of dedup, by key; with force as
+--         _remove_jobs; as _delete_queue_rows; its rows of queue_minute.
+-- Raises: JQ001 no such queue; JQ004 if it has jobs or is another queue's dead-letter queue; 22023
+--         for nulls; 25001 above READ COMMITTED.
+-- Notes:  A concurrent producer can still commit jobs. sweep moves them to dead_job with the reason
+--         'queue dropped'. The settings stay in table queue because dead and done jobs refer to
+--         them.
+create or replace function drop_queue(queue text, force boolean default false)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  perform _check_caller('drop_queue');
+  if force is null then
+    raise exception 'force must not be null' using errcode = '22023';
+  end if;
+  perform _lock_queue_table(linking => true);
+  target := _find_queue(queue);
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Wait for the jobs to finish, or use force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  perform _delete_queue_rows(target.id, null);
+  -- A locked row expires with its minute.
+  delete from queue_minute m
+  where m.ctid = any (array(
+    select o.ctid from queue_minute o
+    where o.minute > '-infinity' and o.queue_id = target.id
+    for update skip locked));
+  return dropped;
+end
+$$;
+
+comment on function drop_queue is $comment$
+Drops a queue and its subscriptions.
+
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
+queue cannot be dropped while it is the `dead_letter_queue` of another.
+
+Arguments:
+  queue: The name of the queue.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have
+    none.
+
+Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.drop_queue('emails', force => true);
+  -- 2
+$comment$;
+
+-- pause_queue: stops claims from a queue until resume_queue.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
+create or replace function pause_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('pause_queue');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  update queue q set paused = true where q.version = target.version and not q.paused;
+  return found;
+end
+$$;
+
+comment on function pause_queue is $comment$
+Pauses a queue, so that claims return no jobs until `resume_queue`.
+
+Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  -- t
+$comment$;
+
+-- purge_queue: deletes all jobs of a queue that are not running.
+--
+-- Locks:  as _remove_jobs. Waits for a concurrent claim and then skips its jobs.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  Parents and dependents see the deleted jobs as cancelled.
+create or replace function purge_queue(queue text)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  perform _check_caller('purge_queue');
+  return _remove_jobs((_find_queue(queue)).id, running => false);
+end
+$$;
+
+comment on function purge_queue is $comment$
+Deletes all live jobs of a queue that are not running.
+
+This includes jobs with an expired lease. The jobs are not kept as done or dead jobs. Returns the
+number deleted.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.purge_queue('emails');
+  -- 1
+$comment$;
+
+-- resume_queue: resumes a paused queue.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for null.
+create or replace function resume_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_queue');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  update queue q set paused = false where q.version = target.version and q.paused;
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(target.id);
+  return true;
+end
+$$;
+
+comment on function resume_queue is $comment$
+Resumes a paused queue and notifies idle consumers.
+
+Returns false if the queue was not paused.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select pgq_sql.resume_queue('emails');
+  -- t
+$comment$;
+
+-- child_counts: counts the children of jobs by state.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+create or replace function child_counts(job_ids bigint[])
+returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if job_ids is null then
+    raise exception 'job_ids must not be null' using errcode = '22023';
+  end if;
+  return query
+  select l.job_id, count(*), count(*) filter (where l.outcome is null),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
+    count(*) filter (where l.outcome = 'dead')
+  from link l
+  left join lateral (
+    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
+  ) j on l.outcome is null
+  where l.job_id = any (job_ids) and l.child
+  group by l.job_id
+  order by l.job_id;
+end
+$$;
+
+comment on function child_counts is $comment$
+Counts the children of jobs by state.
+
+Returns one row for each given job that has children. `unfinished` includes suspended children.
+
+Arguments:
+  job_ids: The parents.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
+  -- 2 | 1 | 1
+$comment$;
+
+-- get_external_ids: returns the external ids of a job.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+create or replace function get_external_ids(job_id bigint)
+returns text[]
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return array(
+    select e.external_id
+    from (
+      select distinct x.queue_id, x.external_id
+      from job_external_id x
+      -- An id can name the job through one that it succeeds; see _external_id_holder.
+      where x.job_id = any (job_id || array(
+        select f.failed_job_id from job_error f where f.job_id = job_id))
+      offset 0
+    ) e
+    where _external_id_holder(e.queue_id, e.external_id) = job_id
+    order by 1);
+end
+$$;
+
+comment on function get_external_ids is $comment$
+Returns the external ids of a stored job, sorted.
+
+A job has several if calls with different external ids shared its dedup key.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  -- 5
+  select pgq_sql.get_external_ids(job_id => 5);
+  -- {order-42}
+$comment$;
+
+-- get_job: returns one live, dead or done job.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
+create or replace function get_job(job_id bigint)
+returns setof all_jobs
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query select a.* from all_jobs a where a.job_id = get_job.job_id;
+end
+$$;
+
+comment on function get_job is $comment$
+Returns a live, dead or done job as a row of `all_jobs`.
+
+Returns no row if the job is no longer stored. The job's options include the queue's defaults. Retry
+options are not kept for done jobs.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select queue, state, worker from pgq_sql.get_job(job_id => 1);
+  -- emails | running | worker-1
+$comment$;
+
+-- get_job_by_external_id: returns the job that an external id of a queue names.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for null.
+create or replace function get_job_by_external_id(queue text, external_id text)
+returns setof all_jobs
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  holder constant bigint := _external_id_holder((_find_queue(queue)).id, external_id);
+begin
+  if external_id is null then
+    raise exception 'external_id must not be null' using errcode = '22023';
+  elsif holder is not null then
+    return query select * from get_job(holder);
+  end if;
+end
+$$;
+
+comment on function get_job_by_external_id is $comment$
+Returns the live, dead or done job that has an external id, as `get_job` does.
+
+If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
+job.
+
+Arguments:
+  queue: The queue into which the job was enqueued.
+  external_id: The option `external_id` that was passed to `enqueue`.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
+  select state from pgq_sql.get_job_by_external_id('emails', 'order-42');
+  -- ready
+$comment$;
+
+-- get_job_errors: returns the error history of one job.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Each copy of a history belongs to a newer job, and only the newest can still be stored.
+create or replace function get_job_errors(job_id bigint)
+returns setof job_errors
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  holder bigint;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select coalesce(max(x.job_id), get_job_errors.job_id) into holder
+  from (
+    select e.job_id from job_error e
+    where e.failed_job_id = get_job_errors.job_id and e.failed_job_id <> e.job_id
+    offset 0
+  ) x;
+  return query select e.* from job_errors e where e.job_id = holder order by e.number;
+end
+$$;
+
+comment on function get_job_errors is $comment$
+Returns the rows of `job_errors` for a job, oldest first.
+
+If the job failed and went to a dead-letter queue, returns those of its dead letter, or of the job
+that replayed the dead letter.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
+  select attempt, error from pgq_sql.get_job_errors(job_id => 1);
+  -- 1 | connection refused
+$comment$;
+
+-- get_keep_dead: returns the keep_dead that a job was enqueued with.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
+create or replace function get_keep_dead(job_id bigint)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return _own_keep_dead(job_id, coalesce(
+    (select j.redrives from job j where j.id = get_keep_dead.job_id),
+    (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
+    (select d.redrives from done_job d
+      where d.id = get_keep_dead.job_id and d.outcome = 'cancelled' and d.keep_until > clock
+      limit 1)));
+end
+$$;
+
+comment on function get_keep_dead is $comment$
+Returns the option `keep_dead` of a live, dead or cancelled job.
+
+The longest duration, 9007199254740 ms, means forever. Returns null if the queue's setting applies,
+and for a job that is done or no longer stored.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"keep_dead": "1 hour"}');
+  -- 5
+  select pgq_sql.get_keep_dead(job_id => 5);
+  -- 01:00:00
+$comment$;
+
+-- get_progress: returns the progress of a job.
+--
+-- Locks:  none.
+-- Raises: as get_job.
+-- Notes:  A worker, which may not call get_job, needs this to continue an earlier attempt.
+create or replace function get_progress(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (select j.progress from get_job(job_id) j);
+end
+$$;
+
+comment on function get_progress is $comment$
+Returns the progress that `heartbeat` last stored for a job, in any attempt.
+
+Returns null if there is none or the job does not exist.
+
+Arguments:
+  job_id: A live, dead or retained job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.heartbeat(job_id => 1, token => 1, progress => '{"sent": 40}');
+  select pgq_sql.get_progress(job_id => 1);
+  -- {"sent": 40}
+$comment$;
+
+-- get_result: returns whether and how a job has ended.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Callers poll, so a live job costs one index lookup. The function is stable: all its
+--         statements use one snapshot, and cannot miss a job that moves between tables.
+create or replace function get_result(job_id bigint)
+returns table (state text, kept boolean, result jsonb, reason text, error text, letter_id bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  select 'live', j.keep_done is not null into state, kept from job j where j.id = get_result.job_id;
+  if found then
+    return next;
+    return;
+  end if;
+  return query
+  select a.state, a.state <> 'done' or a.result is not null, a.result, a.reason,
+    case when a.state = 'dead' then a.last_error end, null::bigint
+  from get_job(get_result.job_id) a;
+  if found then
+    return;
+  end if;
+  return query
+  select 'dead', true, null::jsonb, l.payload ->> 'reason',
+    case when l.job_id is null then x.error else l.payload ->> 'error' end, l.job_id
+  from (
+    select e.job_id, e.number, e.error from job_error e
+    where e.failed_job_id = get_result.job_id and e.failed_job_id <> e.job_id
+    offset 0
+  ) x
+  left join lateral get_job(x.job_id) l on l.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+  order by x.job_id, x.number desc
+  limit 1;
+end
+$$;
+
+comment on function get_result is $comment$
+Returns whether and how a job has ended, or no row if it is not stored.
+
+`state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
+`reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
+`letter_id` while its dead letter is stored.
+
+`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
+job that was acked without a result.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select state, result from pgq_sql.get_result(job_id => 4);
+  -- done | {"sent": true}
+$comment$;
+
+-- get_started_at: returns when the last attempt of a job started.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+-- Notes:  Only a job that died with a lease has a worker in dead_job.
+create or replace function get_started_at(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return coalesce(
+    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
+    (select (
+        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
+      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
+    (select _start_of_done(d)
+      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
+end
+$$;
+
+comment on function get_started_at is $comment$
+Returns when the current or last attempt of a job started.
+
+This is the time of the claim that started the current attempt, or the attempt in which a dead, done
+or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
+waiting, or is no longer stored.
+
+Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
+job that was due before the upgrade to release 0003 or up to a minute after it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
+$comment$;
+
+-- queue_stats: returns the statistics of a queue at a bounded cost.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
+-- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
+--         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
+--         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
+--         dropped queues that had the same name.
+--         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
+--         group limits pays for finding them.
+create or replace function queue_stats(queue text, bound integer default 10000)
+returns queue_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue_stats.queue);
+  clock constant timestamptz := _now();
+  limited constant boolean := (select * from _has_group_limits(target.id));
+  lane bigint;
+  tail timestamptz;
+  counts record;
+  due record;
+  postponed bigint := 0::bigint;
+  oldest timestamptz;
+  stats queue_state;
+begin
+  perform _check_bound(bound);
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
+  for lane, tail in
+    select l.id, m.tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+  loop
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
+      min(x.since) filter (where x.free) as oldest
+    into counts
+    from (
+      select coalesce(j.lease_until, j.run_at) as since,
+        j.lease_until is null or j.lease_until <= clock as free
+      from job j
+      where j.lane_id = lane
+        and j.lane_id > 0
+        and j.run_at between coalesce(tail, '-infinity') and clock
+      order by j.run_at, j.id
+      limit bound
+    ) x;
+    stats.running := stats.running + counts.total - counts.ready;
+    if limited then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total into counts
+    from (
+      select from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+      limit bound
+    ) x;
+    if limited then
+      select count(*) into postponed
+      from (
+        select j.id, j.group_key, j.run_at from job j
+        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+        order by j.run_at, j.id
+        limit bound
+      ) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
+    from (
+      select j.turn from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
+      limit bound
+    ) x;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
+  end loop;
+
+  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
+  into stats.dead, stats.dead_last_minute
+  from (
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x;
+  if target.keep_done is not null then
+    select count(*) into stats.done_last_minute
+    from (
+      select from (table done_job union all table done_job_legacy) d
+      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
+      limit bound
+    ) x;
+  end if;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
+end
+$$;
+
+comment on function queue_stats is $comment$
+Returns the statistics of a queue as one row of `queue_state`.
+
+Jobs that wait for the end of a group's pause or for its rate count as waiting. Use
+`count_dead_letters` for the jobs that went to a dead-letter queue.
+
+Arguments:
+  queue: The name of the queue.
+  bound: How many rows each count may read per priority, at least 1. A count that reaches this limit
+    is a lower bound, and `exact` is then false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select ready, running, dead, exact from pgq_sql.queue_stats('emails');
+  -- 1 | 1 | 1 | t
+$comment$;
+
+-- retry_window: returns how long a queue keeps retrying a job that always fails.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for null.
+-- Notes:  Every delay comes from _backoff, as in retry. Delays never decrease, so the loop ends at
+--         the first one that equals the last. From attempt 1000 on, the middle delay of a range of
+--         attempts stands for the whole range. The ranges grow, which limits the loop to about 9000
+--         iterations. The result saturates as _backoff does.
+create or replace function retry_window(queue text)
+returns table (shortest interval, mean interval, longest interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(retry_window.queue);
+  retries constant integer := target.max_attempts - 1;
+  low constant double precision := lower(target.retry_jitter)::double precision;
+  high constant double precision := upper(target.retry_jitter)::double precision;
+  ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  last_delay constant interval := _backoff(
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
+    target.retry_max_delay, '[1,1]');
+  counted integer := 0;
+  step integer;
+  delay interval;
+  seconds double precision := 0::double precision;
+begin
+  while counted < retries loop
+    step := least(greatest(counted / 500, 1), retries - counted);
+    delay := _backoff(
+      counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
+      target.retry_max_delay, '[1,1]');
+    if delay = last_delay then
+      step := retries - counted;
+    end if;
+    seconds := seconds + step * date_part('epoch', delay);
+    counted := counted + step;
+  end loop;
+  return query
+  select make_interval(secs => least(seconds * low, ceiling)),
+    make_interval(secs => least(seconds * (low + high) / 2, ceiling)),
+    make_interval(secs => least(seconds * high, ceiling));
+end
+$$;
+
+comment on function retry_window is $comment$
+Returns how long a queue keeps retrying a job that always fails.
+
+This is the time from the first attempt to the job's death, if every attempt starts when it is due
+and fails at once. The row has the sum of the retry delays under the queue's current settings, with
+the lowest, the mean and the highest jitter.
+
+Each value is limited to `expires_in` and to 9007199254740 ms. Above 1000 attempts, the sum is
+accurate to 1%.
+
+Arguments:
+  queue: The name of the queue.
+
+Errors: JQ001, 22023.
+
+Example:
+  select shortest, mean, longest from pgq_sql.retry_window('emails');
+  -- 00:00:06 | 00:00:07.5 | 00:00:09
+$comment$;
+
+-- shard_number: returns the number of the range from which this installation takes job ids.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The number is stored only in the bounds of the sequence, so the two cannot disagree, and
+--         a schema-only dump or a downgrade keeps it.
+create or replace function shard_number()
+returns integer
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return (
+    select (s.seqmin >> 46)::integer from pg_sequence s where s.seqrelid = 'job_id_seq'::regclass);
+end
+$$;
+
+comment on function shard_number is $comment$
+Returns the shard number of this installation.
+
+It is 0 unless `set_shard` has changed it, and equals `job_id >> 46` for each job of the
+installation.
+
+Example:
+  select pgq_sql.shard_number();
+  -- 0
 $comment$;
 
 -- _count_by_error: counts the latest dead jobs and dead letters that match a filter, by
@@ -19308,46 +20029,6 @@ immutable
 return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' is not null;
 
 comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
-
--- _linked_children: returns the ids of a job's first n children after an id, in id order.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The result is empty once the parent has ended permanently, which deletes its links.
---         If direction is -1, the order is descending.
-create or replace function _linked_children(
-  parent_id bigint,
-  after bigint,
-  n integer,
-  direction integer default 1
-)
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_sort = off
-set jit = off
-as $$
-begin
-  if direction < 0 then
-    return array(
-      select l.on_id from link l
-      where l.job_id = parent_id and -l.on_id > -after and l.child
-      order by -l.on_id
-      limit n);
-  end if;
-  return array(
-    select l.on_id from link l
-    where l.job_id = parent_id and -l.on_id < -greatest(after, 0) and l.child
-    order by -l.on_id desc
-    limit n);
-end
-$$;
-
-comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
 -- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
 -- result includes the first n by id, and can include others. A null n returns all.
@@ -19791,58 +20472,6 @@ $$;
 
 comment on function _search_state_index is 'Private: returns the ids of up to n live jobs whose run_at fits a filter''s states.';
 
--- child_counts: counts the children of jobs by state.
---
--- Locks:  none.
--- Raises: 22023 for null.
-create or replace function child_counts(job_ids bigint[])
-returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-begin
-  if job_ids is null then
-    raise exception 'job_ids must not be null' using errcode = '22023';
-  end if;
-  return query
-  select l.job_id, count(*), count(*) filter (where l.outcome is null),
-    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
-    count(*) filter (where l.outcome = 'dead')
-  from link l
-  left join lateral (
-    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
-  ) j on l.outcome is null
-  where l.job_id = any (job_ids) and l.child
-  group by l.job_id
-  order by l.job_id;
-end
-$$;
-
-comment on function child_counts is $comment$
-Counts the children of jobs by state.
-
-Returns one row for each given job that has children. `unfinished` includes suspended children.
-
-Arguments:
-  job_ids: The parents.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', parent_id => 2);
-  select job_id, total, unfinished from pgq_sql.child_counts(array[1, 2]);
-  -- 2 | 1 | 1
-$comment$;
-
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
 -- Locks:  none.
@@ -20137,389 +20766,6 @@ Example:
   -- 4 | done
 $comment$;
 
--- get_external_ids: returns the external ids of a job.
---
--- Locks:  none.
--- Raises: 22023 for null.
-create or replace function get_external_ids(job_id bigint)
-returns text[]
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  return array(
-    select e.external_id
-    from (
-      select distinct x.queue_id, x.external_id
-      from job_external_id x
-      -- An id can name the job through one that it succeeds; see _external_id_holder.
-      where x.job_id = any (job_id || array(
-        select f.failed_job_id from job_error f where f.job_id = job_id))
-      offset 0
-    ) e
-    where _external_id_holder(e.queue_id, e.external_id) = job_id
-    order by 1);
-end
-$$;
-
-comment on function get_external_ids is $comment$
-Returns the external ids of a stored job, sorted.
-
-A job has several if calls with different external ids shared its dedup key.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select job_id from pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
-  -- 5
-  select pgq_sql.get_external_ids(job_id => 5);
-  -- {order-42}
-$comment$;
-
--- get_job: returns one live, dead or done job.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  A job moves between tables in one transaction, so it is never missed or returned twice.
-create or replace function get_job(job_id bigint)
-returns setof all_jobs
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  return query select a.* from all_jobs a where a.job_id = get_job.job_id;
-end
-$$;
-
-comment on function get_job is $comment$
-Returns a live, dead or done job as a row of `all_jobs`.
-
-Returns no row if the job is no longer stored. The job's options include the queue's defaults. Retry
-options are not kept for done jobs.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select queue, state, worker from pgq_sql.get_job(job_id => 1);
-  -- emails | running | worker-1
-$comment$;
-
--- get_job_by_external_id: returns the job that an external id of a queue names.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 for null.
-create or replace function get_job_by_external_id(queue text, external_id text)
-returns setof all_jobs
-language plpgsql
-stable
-security definer
-set search_path from current
-as $$
-declare
-  holder constant bigint := _external_id_holder((_find_queue(queue)).id, external_id);
-begin
-  if external_id is null then
-    raise exception 'external_id must not be null' using errcode = '22023';
-  elsif holder is not null then
-    return query select * from get_job(holder);
-  end if;
-end
-$$;
-
-comment on function get_job_by_external_id is $comment$
-Returns the live, dead or done job that has an external id, as `get_job` does.
-
-If the job went to a dead-letter queue, returns its dead letter, and after `redrive_queue` the new
-job.
-
-Arguments:
-  queue: The queue into which the job was enqueued.
-  external_id: The option `external_id` that was passed to `enqueue`.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', options => '{"external_id": "order-42"}');
-  select state from pgq_sql.get_job_by_external_id('emails', 'order-42');
-  -- ready
-$comment$;
-
--- get_job_errors: returns the error history of one job.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  Each copy of a history belongs to a newer job, and only the newest can still be stored.
-create or replace function get_job_errors(job_id bigint)
-returns setof job_errors
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-declare
-  holder bigint;
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select coalesce(max(x.job_id), get_job_errors.job_id) into holder
-  from (
-    select e.job_id from job_error e
-    where e.failed_job_id = get_job_errors.job_id and e.failed_job_id <> e.job_id
-    offset 0
-  ) x;
-  return query select e.* from job_errors e where e.job_id = holder order by e.number;
-end
-$$;
-
-comment on function get_job_errors is $comment$
-Returns the rows of `job_errors` for a job, oldest first.
-
-If the job failed and went to a dead-letter queue, returns those of its dead letter, or of the job
-that replayed the dead letter.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
-  select attempt, error from pgq_sql.get_job_errors(job_id => 1);
-  -- 1 | connection refused
-$comment$;
-
--- get_keep_dead: returns the keep_dead that a job was enqueued with.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  The row of an acked job is ignored, because a sweep may delete it at any time.
-create or replace function get_keep_dead(job_id bigint)
-returns interval
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  return _own_keep_dead(job_id, coalesce(
-    (select j.redrives from job j where j.id = get_keep_dead.job_id),
-    (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
-    (select d.redrives from done_job d
-      where d.id = get_keep_dead.job_id and d.outcome = 'cancelled' and d.keep_until > clock
-      limit 1)));
-end
-$$;
-
-comment on function get_keep_dead is $comment$
-Returns the option `keep_dead` of a live, dead or cancelled job.
-
-The longest duration, 9007199254740 ms, means forever. Returns null if the queue's setting applies,
-and for a job that is done or no longer stored.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select job_id from pgq_sql.enqueue('emails', options => '{"keep_dead": "1 hour"}');
-  -- 5
-  select pgq_sql.get_keep_dead(job_id => 5);
-  -- 01:00:00
-$comment$;
-
--- get_progress: returns the progress of a job.
---
--- Locks:  none.
--- Raises: as get_job.
--- Notes:  A worker, which may not call get_job, needs this to continue an earlier attempt.
-create or replace function get_progress(job_id bigint)
-returns jsonb
-language plpgsql
-stable
-security definer
-set search_path from current
-as $$
-begin
-  return (select j.progress from get_job(job_id) j);
-end
-$$;
-
-comment on function get_progress is $comment$
-Returns the progress that `heartbeat` last stored for a job, in any attempt.
-
-Returns null if there is none or the job does not exist.
-
-Arguments:
-  job_id: A live, dead or retained job.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.heartbeat(job_id => 1, token => 1, progress => '{"sent": 40}');
-  select pgq_sql.get_progress(job_id => 1);
-  -- {"sent": 40}
-$comment$;
-
--- get_result: returns whether and how a job has ended.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  Callers poll, so a live job costs one index lookup. The function is stable: all its
---         statements use one snapshot, and cannot miss a job that moves between tables.
-create or replace function get_result(job_id bigint)
-returns table (state text, kept boolean, result jsonb, reason text, error text, letter_id bigint)
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  select 'live', j.keep_done is not null into state, kept from job j where j.id = get_result.job_id;
-  if found then
-    return next;
-    return;
-  end if;
-  return query
-  select a.state, a.state <> 'done' or a.result is not null, a.result, a.reason,
-    case when a.state = 'dead' then a.last_error end, null::bigint
-  from get_job(get_result.job_id) a;
-  if found then
-    return;
-  end if;
-  return query
-  select 'dead', true, null::jsonb, l.payload ->> 'reason',
-    case when l.job_id is null then x.error else l.payload ->> 'error' end, l.job_id
-  from (
-    select e.job_id, e.number, e.error from job_error e
-    where e.failed_job_id = get_result.job_id and e.failed_job_id <> e.job_id
-    offset 0
-  ) x
-  left join lateral get_job(x.job_id) l on l.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
-  order by x.job_id, x.number desc
-  limit 1;
-end
-$$;
-
-comment on function get_result is $comment$
-Returns whether and how a job has ended, or no row if it is not stored.
-
-`state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
-`reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
-`letter_id` while its dead letter is stored.
-
-`kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
-job that was acked without a result.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select state, result from pgq_sql.get_result(job_id => 4);
-  -- done | {"sent": true}
-$comment$;
-
--- get_started_at: returns when the last attempt of a job started.
---
--- Locks:  none.
--- Raises: 22023 for null.
--- Notes:  Only a job that died with a lease has a worker in dead_job.
-create or replace function get_started_at(job_id bigint)
-returns timestamptz
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  return coalesce(
-    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
-    (select (
-        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
-      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
-    (select _start_of_done(d)
-      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
-end
-$$;
-
-comment on function get_started_at is $comment$
-Returns when the current or last attempt of a job started.
-
-This is the time of the claim that started the current attempt, or the attempt in which a dead, done
-or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
-waiting, or is no longer stored.
-
-Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
-dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
-job that was due before the upgrade to release 0003 or up to a minute after it.
-
-Arguments:
-  job_id: The job to look up.
-
-Errors: 22023.
-
-Example:
-  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
-$comment$;
-
 -- list_jobs: returns a page of jobs in id order.
 --
 -- Locks:  none.
@@ -20567,252 +20813,6 @@ Errors: JQ001, 22023.
 Example:
   select job_id, worker from pgq_sql.list_jobs('emails', state => 'running');
   -- 1 | worker-1
-$comment$;
-
--- queue_stats: returns the statistics of a queue at a bounded cost.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
--- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
---         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
---         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
---         dropped queues that had the same name.
---         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
---         group limits pays for finding them.
-create or replace function queue_stats(queue text, bound integer default 10000)
-returns queue_state
-language plpgsql
-stable
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue_stats.queue);
-  clock constant timestamptz := _now();
-  limited constant boolean := (select * from _has_group_limits(target.id));
-  lane bigint;
-  tail timestamptz;
-  counts record;
-  due record;
-  postponed bigint := 0::bigint;
-  oldest timestamptz;
-  stats queue_state;
-begin
-  perform _check_bound(bound);
-  stats.queue := target.name;
-  stats.paused := target.paused;
-  stats.ready := 0;
-  stats.scheduled := 0;
-  stats.waiting := 0;
-  stats.suspended := 0;
-  stats.running := 0;
-  stats.exact := true;
-  for lane, tail in
-    select l.id, m.tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
-  loop
-    select count(*) as total, count(x.since) filter (where x.free) as ready,
-      min(x.since) filter (where x.free) as oldest
-    into counts
-    from (
-      select coalesce(j.lease_until, j.run_at) as since,
-        j.lease_until is null or j.lease_until <= clock as free
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-      order by j.run_at, j.id
-      limit bound
-    ) x;
-    stats.running := stats.running + counts.total - counts.ready;
-    if limited then
-      due := _ready_in_lane(target, lane, counts.ready, clock);
-      stats.ready := stats.ready + due.ready;
-      stats.waiting := stats.waiting + due.held;
-      oldest := least(oldest, due.oldest);
-    else
-      stats.ready := stats.ready + counts.ready;
-      oldest := least(oldest, counts.oldest);
-    end if;
-    stats.exact := stats.exact and counts.total < bound;
-
-    select count(*) as total into counts
-    from (
-      select from job j
-      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
-      limit bound
-    ) x;
-    if limited then
-      select count(*) into postponed
-      from (
-        select j.id, j.group_key, j.run_at from job j
-        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
-        order by j.run_at, j.id
-        limit bound
-      ) x
-      where x.group_key is not null
-        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
-    end if;
-    stats.scheduled := stats.scheduled + counts.total - postponed;
-    stats.waiting := stats.waiting + postponed;
-    stats.exact := stats.exact and counts.total < bound;
-
-    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
-    from (
-      select j.turn from job j
-      where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
-      limit bound
-    ) x;
-    stats.waiting := stats.waiting + counts.waiting;
-    stats.suspended := stats.suspended + counts.total - counts.waiting;
-    stats.exact := stats.exact and counts.total < bound;
-  end loop;
-
-  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
-  into stats.dead, stats.dead_last_minute
-  from (
-    select d.dead_at
-    from unnest(_queue_ids(target.name)) q (id)
-    cross join lateral (
-      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
-    ) d
-    limit bound
-  ) x;
-  if target.keep_done is not null then
-    select count(*) into stats.done_last_minute
-    from (
-      select from (table done_job union all table done_job_legacy) d
-      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
-      limit bound
-    ) x;
-  end if;
-  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
-  stats.oldest_ready := clock - oldest;
-  return stats;
-end
-$$;
-
-comment on function queue_stats is $comment$
-Returns the statistics of a queue as one row of `queue_state`.
-
-Jobs that wait for the end of a group's pause or for its rate count as waiting. Use
-`count_dead_letters` for the jobs that went to a dead-letter queue.
-
-Arguments:
-  queue: The name of the queue.
-  bound: How many rows each count may read per priority, at least 1. A count that reaches this limit
-    is a lower bound, and `exact` is then false.
-
-Errors: JQ001, 22023.
-
-Example:
-  select ready, running, dead, exact from pgq_sql.queue_stats('emails');
-  -- 1 | 1 | 1 | t
-$comment$;
-
--- retry_window: returns how long a queue keeps retrying a job that always fails.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  Every delay comes from _backoff, as in retry. Delays never decrease, so the loop ends at
---         the first one that equals the last. From attempt 1000 on, the middle delay of a range of
---         attempts stands for the whole range. The ranges grow, which limits the loop to about 9000
---         iterations. The result saturates as _backoff does.
-create or replace function retry_window(queue text)
-returns table (shortest interval, mean interval, longest interval)
-language plpgsql
-stable
-security definer
-set search_path from current
-as $$
-declare
-  target constant queue := _find_queue(retry_window.queue);
-  retries constant integer := target.max_attempts - 1;
-  low constant double precision := lower(target.retry_jitter)::double precision;
-  high constant double precision := upper(target.retry_jitter)::double precision;
-  ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
-  last_delay constant interval := _backoff(
-    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
-    target.retry_max_delay, '[1,1]');
-  counted integer := 0;
-  step integer;
-  delay interval;
-  seconds double precision := 0::double precision;
-begin
-  while counted < retries loop
-    step := least(greatest(counted / 500, 1), retries - counted);
-    delay := _backoff(
-      counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
-      target.retry_max_delay, '[1,1]');
-    if delay = last_delay then
-      step := retries - counted;
-    end if;
-    seconds := seconds + step * date_part('epoch', delay);
-    counted := counted + step;
-  end loop;
-  return query
-  select make_interval(secs => least(seconds * low, ceiling)),
-    make_interval(secs => least(seconds * (low + high) / 2, ceiling)),
-    make_interval(secs => least(seconds * high, ceiling));
-end
-$$;
-
-comment on function retry_window is $comment$
-Returns how long a queue keeps retrying a job that always fails.
-
-This is the time from the first attempt to the job's death, if every attempt starts when it is due
-and fails at once. The row has the sum of the retry delays under the queue's current settings, with
-the lowest, the mean and the highest jitter.
-
-Each value is limited to `expires_in` and to 9007199254740 ms. Above 1000 attempts, the sum is
-accurate to 1%.
-
-Arguments:
-  queue: The name of the queue.
-
-Errors: JQ001, 22023.
-
-Example:
-  select shortest, mean, longest from pgq_sql.retry_window('emails');
-  -- 00:00:06 | 00:00:07.5 | 00:00:09
-$comment$;
-
--- shard_number: returns the number of the range from which this installation takes job ids.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The number is stored only in the bounds of the sequence, so the two cannot disagree, and
---         a schema-only dump or a downgrade keeps it.
-create or replace function shard_number()
-returns integer
-language plpgsql
-stable
-security definer
-set search_path from current
-as $$
-begin
-  return (
-    select (s.seqmin >> 46)::integer from pg_sequence s where s.seqrelid = 'job_id_seq'::regclass);
-end
-$$;
-
-comment on function shard_number is $comment$
-Returns the shard number of this installation.
-
-It is 0 unless `set_shard` has changed it, and equals `job_id >> 46` for each job of the
-installation.
-
-Example:
-  select pgq_sql.shard_number();
-  -- 0
 $comment$;
 
 -- _add_to_series: adds figures to a queue's time series. Their keys are columns of queue_minute.

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 FUNCTIONS = ROOT / "sql" / "functions"
 
+REPORTING_FOLDERS = ("inspect", "search")
 REPORTING_FUNCTIONS = (
     "doctor",
     "_queue_findings",
@@ -26,7 +27,7 @@ REPORTING_FUNCTIONS = (
     "next_run_at",
     "_job_state",
 )
-"""Not mutated because they only report state, like the functions in sql/functions/inspect."""
+"""Not mutated because they only report state, like the functions in those folders."""
 
 Edit = tuple[int, int, str]
 """The start offset, the end offset and the replacement text."""
@@ -312,7 +313,7 @@ def words(text: str) -> list[str]:
 def mutants() -> Iterator[Mutant]:
     """Yields all mutants in file order."""
     for file in sorted(FUNCTIONS.glob("*/*.sql")):
-        if file.parent.name != "inspect" and file.stem not in REPORTING_FUNCTIONS:
+        if file.parent.name not in REPORTING_FOLDERS and file.stem not in REPORTING_FUNCTIONS:
             yield from mutants_of(file.stem, file.read_text())
 
 
