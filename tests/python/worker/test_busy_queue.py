@@ -21,3 +21,11 @@ def test_watching(jobs_per_poll, watched):
     for jobs in jobs_per_poll:
         poller.end_poll(jobs, more=False, with_due_time=False, due_in=None)
     assert poller.watched is watched
+
+
+def test_a_busy_queue_is_watched_during_the_pause_after_a_rejected_claim():
+    poller = QueuePoller("q", 5.0, Consumer(print))
+    for _ in range(3):
+        poller.end_poll(1, more=False, with_due_time=False, due_in=None)
+    poller.failed()
+    assert poller.watched

@@ -150,6 +150,7 @@ class QueuePoller:
         # An `idle` queue does not delay the end of `run(until_idle=True)`.
         self.empty = self.idle = self.needs_claim = True
         self.next_poll = time.monotonic() + jittered(self.poll_interval)
+        self._successful_polls = 0
 
 
 def allocate(pollers: Sequence[QueuePoller], free: int) -> dict[QueuePoller, int]:
