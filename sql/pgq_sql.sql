@@ -1795,7 +1795,7 @@ create type group_state as (
   starts integer[]
 );
 
-comment on type group_state is 'The limits of a group and their usage. Returned by _group_limits.';
+comment on type group_state is 'The limits of a group and their usage. Private.';
 comment on column group_state.group_key is 'Key of the group.';
 comment on column group_state.slots is 'The group''s own group_limit, or the queue''s.';
 comment on column group_state.rate_limit is 'Starts per rate_interval, or null for no limit.';
@@ -18838,8 +18838,9 @@ Changes the settings of a queue.
 Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
 defaults are those of `create_queue`.
 
-Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
-`dead_letter_queue` apply immediately.
+Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
+`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
+existing jobs.
 
 Arguments:
   queue: The name of the queue.
@@ -21648,7 +21649,8 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.grant_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
 $comment$;
 
 -- revoke_access: revokes a capability from a role.
@@ -21694,7 +21696,9 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.revoke_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
+  select pgq_sql.revoke_access('reporting', 'observer');
 $comment$;
 
 -- _required_privileges: returns the privileges that the recorded capabilities call for.

@@ -13,7 +13,7 @@ create type group_state as (
   starts integer[]
 );
 
-comment on type group_state is 'The limits of a group and their usage. Returned by _group_limits.';
+comment on type group_state is 'The limits of a group and their usage. Private.';
 comment on column group_state.group_key is 'Key of the group.';
 comment on column group_state.slots is 'The group''s own group_limit, or the queue''s.';
 comment on column group_state.rate_limit is 'Starts per rate_interval, or null for no limit.';

@@ -11665,8 +11665,9 @@ Changes the settings of a queue.
 Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
 defaults are those of `create_queue`.
 
-Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
-`dead_letter_queue` apply immediately.
+Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
+`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
+existing jobs.
 
 Arguments:
   queue: The name of the queue.
@@ -14143,7 +14144,8 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.grant_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
 $comment$;
 
 comment on function heartbeat is $comment$
@@ -15912,7 +15914,9 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.revoke_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
+  select pgq_sql.revoke_access('reporting', 'observer');
 $comment$;
 
 create or replace function run_schedule(name text, out job_id bigint, out outcome text)
@@ -17116,7 +17120,7 @@ comment on table schedule_declaration is 'Lists of schedules. Written by declare
 
 comment on table schedule_owner is 'Owners of schedules. Written by declare_schedules.';
 
-comment on type group_state is 'The limits of a group and their usage. Returned by _group_limits.';
+comment on type group_state is 'The limits of a group and their usage. Private.';
 
 comment on type job_request is 'The arguments of enqueue for one job. Private.';
 

@@ -45,5 +45,6 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.grant_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
 $comment$;

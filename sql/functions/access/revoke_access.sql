@@ -41,5 +41,7 @@ Arguments:
 Errors: 22023; 25001 above READ COMMITTED.
 
 Example:
-  select pgq_sql.revoke_access('pg_monitor', 'observer');
+  create role reporting;
+  select pgq_sql.grant_access('reporting', 'observer');
+  select pgq_sql.revoke_access('reporting', 'observer');
 $comment$;

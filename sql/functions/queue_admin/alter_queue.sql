@@ -84,8 +84,9 @@ Changes the settings of a queue.
 Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
 defaults are those of `create_queue`.
 
-Existing jobs keep the settings that they were enqueued with, but `notify`, `keep_dead` and
-`dead_letter_queue` apply immediately.
+Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
+`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
+existing jobs.
 
 Arguments:
   queue: The name of the queue.

@@ -4,6 +4,7 @@ import re
 
 import psycopg
 import pytest
+from psycopg import sql
 
 import build_reference
 import build_sql_interface
@@ -47,6 +48,16 @@ def test_python_description_is_fresh(conn):
     )
 
 
+@pytest.fixture
+def owner_creates_roles(admin, conn):
+    """Lets the owner create roles for one test, as the examples about access do."""
+    alter = sql.SQL("alter role {} ").format(sql.Identifier(conn.info.user))
+    admin.execute(alter + sql.SQL("createrole"))
+    yield
+    admin.execute(alter + sql.SQL("nocreaterole"))
+
+
+@pytest.mark.usefixtures("owner_creates_roles")
 def test_examples_run_on_the_sample_data(conn):
     conn.execute(build_reference.SAMPLE)
     states = "select array_agg(state order by job_id) from pgq_sql.all_jobs"
