@@ -1,24 +1,23 @@
-"""Generate docs/reference/python.md from the package's signatures and docstrings."""
+"""Generate docs/reference/python.md from the signatures and docstrings that griffe reads."""
 
 from __future__ import annotations
 
-import ast
-import dataclasses
-import importlib
-import inspect
 import re
 import sys
-from collections.abc import Callable, Iterator
-from itertools import pairwise
+from collections.abc import Iterable, Iterator
 from pathlib import Path
-from textwrap import dedent
-from types import FunctionType, ModuleType
-from typing import Any, Literal, get_args, get_origin
+from typing import Any
+
+import griffe
+from griffe import Attribute, Class, Function, Module, ParameterKind
+
+from public_names import MODULES
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs" / "reference" / "python.md"
 FIX = "make reference"
 WIDTH = 96
+STARS = {ParameterKind.var_positional: "*", ParameterKind.var_keyword: "**"}
 
 HEAD = """\
 <!-- Written by tools/build_python_reference.py: edit the docstrings, then `make reference`. -->
@@ -28,19 +27,6 @@ The [SQL reference](sql.md) describes each call in full, under the same name. Na
 this page are private and can change in any release.
 
 """
-
-MODULES = (
-    "pgq_sql.tasks",
-    "pgq_sql.testing",
-    "pgq_sql.alembic",
-    "pgq_sql.health",
-    "pgq_sql.metrics",
-    "pgq_sql.outbox",
-    "pgq_sql.router",
-    "pgq_sql.tracing",
-    "pgq_sql.web",
-)
-"""The public modules other than `pgq_sql` itself."""
 
 PARTS = {
     "produce": "Enqueue jobs",
@@ -62,229 +48,167 @@ PARTS = {
 """The section title for each module that defines a base class of the client."""
 
 
-def public(module: ModuleType) -> dict[str, Any]:
-    """Return the public names of a module, in order."""
-    if hasattr(module, "__all__"):
-        return {name: getattr(module, name) for name in module.__all__}
-    return {
-        name: value
-        for name, value in vars(module).items()
-        if not name.startswith("_") and getattr(value, "__module__", "") == module.__name__
-        if isinstance(value, type | FunctionType)
-    }
-
-
 def render() -> str:
     """Return the text of the page."""
-    package = importlib.import_module("pgq_sql")
-    everything = public(package)
-    offered = {name: value for name, value in everything.items() if isinstance(value, type)}
-    aliases = [name for name in everything if name not in offered]
-    results = [one for one in offered.values() if one.__module__ == "pgq_sql.models"]
-    errors = [one for one in offered.values() if issubclass(one, package.PgqError)]
-    clients = [package.Client, package.AsyncClient]
-    modules = [importlib.import_module(name) for name in MODULES]
-    known = {*offered.values(), *(v for module in modules for v in public(module).values())}
-    parts = [HEAD, "## Clients\n", *_clients(package.Client, package.AsyncClient)]
-    parts.append("\n## Workers\n")
-    rest = [one for one in offered.values() if one not in [*results, *errors, *clients]]
-    for one in sorted(rest, key=_place):
-        parts += _class(one, known)
-    parts += ["\n## Types and values of arguments\n", *_aliases(aliases)]
-    parts.append("\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n")
-    for one in sorted(results, key=_place):
-        parts += _class(one, known)
-    parts += ["\n## Errors\n", *_errors(errors)]
-    for module in modules:
-        parts.append(f"\n## {module.__name__}\n\n{_doc(module)}\n")
-        for value in public(module).values():
-            parts += _class(value, known) if isinstance(value, type) else [_function(value)]
-        if module.__name__ == "pgq_sql.testing":
-            parts += _fixtures()
-    parts += ["\n## Literal types\n", *_words()]
-    return "".join(parts)
-
-
-def _aliases(names: list[str]) -> Iterator[str]:
-    """Yield a section for each type alias or constant, from the docstring below its definition."""
-    for name in names:
-        for path in sorted((ROOT / "python" / "pgq_sql").rglob("_*.py")):
-            body = ast.parse(path.read_text()).body
-            for one, after in pairwise(body):
-                if isinstance(one, ast.AnnAssign) and ast.unparse(one.target) == name:
-                    assert isinstance(after, ast.Expr)
-                    yield f"\n### {name}\n\n{ast.literal_eval(after.value)}\n"
-
-
-def _clients(client: Any, twin: Any) -> Iterator[str]:
-    for one in (client, twin):
-        yield f"\n### {one.__name__}\n\n{_code(one.__name__, one.__init__)}\n{_doc(one)}\n"
+    loader = griffe.GriffeLoader(search_paths=[ROOT / "python"], allow_inspection=False)
+    package: Any = loader.load("pgq_sql")
+    modules = [package[name.partition(".")[2]] for name in MODULES]
+    known = {one.path for module in (package, *modules) for one in _exports(module)}
+    classes = sorted((one for one in _exports(package) if one.is_class), key=_place)
+    clients = [package["Client"].final_target, package["AsyncClient"].final_target]
+    results = [one for one in classes if one.module.name == "models"]
+    errors = [one for one in classes if "PgqError" in [base.name for base in (one, *one.mro())]]
+    parts = [HEAD, "## Clients\n"]
+    parts += [f"\n### {one.name}\n\n{_code(one)}\n{_doc(one)}\n" for one in clients]
+    bases = {base.module.name: base for base in clients[0].mro()}
     for name, title in PARTS.items():
-        (part,) = (base for base in client.__mro__ if base.__module__.endswith(f".{name}"))
-        yield f"\n### {title}\n"
-        for function in _own(part).values():
-            yield _function(function, level=4)
+        parts += [f"\n### {title}\n", *_methods([bases[name]], prefix="")]
+    parts.append("\n## Workers\n")
+    parts += _sections((one for one in classes if one not in clients + results + errors), known)
+    parts.append("\n## Types and values of arguments\n")
+    parts += _sections((one for one in _exports(package) if not one.is_class), known)
+    parts.append("\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n")
+    parts += [*_sections(results, known), "\n## Errors\n", _errors(*errors)]
+    for module in modules:
+        parts += [f"\n## {module.path}\n\n{_doc(module)}\n", *_sections(_exports(module), known)]
+        if module.path == "pgq_sql.testing":
+            parts.append(_fixtures(loader.load("_pgq_sql_pytest")))
+    # Projects include the URLs by the module's name, and import nothing from it.
+    parts.append(f"\n## pgq_sql.django.urls\n\n{_doc(package['django.urls'])}\n")
+    return "".join([*parts, _words(package["words"])])
 
 
-def _class(one: type, known: set[Any]) -> Iterator[str]:
-    """Yield the section of a class: constructor, fields, properties and methods."""
-    shown_above = {above for base in one.__mro__[1:] if base in known for above in base.__mro__}
-    own = [base for base in one.__mro__ if base not in shown_above and _ours(base)]
-    nearest = [base.__name__ for base in one.__mro__[1:] if base in known][:1]
-    yield f"\n### {one.__name__}\n\n"
-    members: dict[str, Any] = {}
-    for base in reversed(own):
-        members |= _own(base)
-    if dataclasses.is_dataclass(one):
-        yield f"{_doc(one)}\n"
-        yield from _fields(one, nearest, shown_above)
-    else:
-        if "__init__" in vars(one):
-            yield f"{_code(one.__name__, vars(one)['__init__'])}\n"
-        yield f"{_doc(one)}\n"
-        for base in getattr(one, "__orig_bases__", ()):
-            if get_origin(base) is tuple:
-                items = re.sub(r"(\w+\.)+(?=\w)", "", str(base))
-                yield f"\nIt is a `{items}`.\n"
-        if nearest:
-            yield f"\nInherits its other members from `{nearest[0]}`.\n"
-    for name, member in members.items():
-        if isinstance(member, property):
-            assert member.fget is not None
-            kind = _annotation(member.fget.__annotations__["return"])
-            yield f"\n#### {one.__name__}.{name}\n\n`{kind}`: {_doc(member)}\n"
-        elif _doc(member):
-            yield _function(member, f"{one.__name__}.", level=4)
+def _exports(module: Module) -> list[Any]:
+    """Return the objects in `__all__`, or else the public classes and functions of the module."""
+    if module.exports is not None:
+        members = [module[str(name)] for name in module.exports]
+        return [one.final_target if one.is_alias else one for one in members]
+    own = [one for one in module.members.values() if not one.is_alias and one.is_public]
+    return [one for one in own if one.is_class or one.is_function]
 
 
-def _ours(one: type) -> bool:
-    return one.__module__.startswith("pgq_sql")
-
-
-def _place(one: type) -> tuple[bool, str, int]:
+def _place(one: Class) -> tuple[bool, str, int]:
     """Sort by module, public ones first, and then by line."""
-    module = one.__module__
-    return "._" in module, module, inspect.getsourcelines(one)[1]
+    return "._" in one.module.path, one.module.path, one.lineno or 0
 
 
-def _own(one: type) -> dict[str, Any]:
-    """The public properties and methods that a class itself defines."""
-    return {
-        name: value
-        for name, value in vars(one).items()
-        if not name.startswith("_") and isinstance(value, property | FunctionType)
-    }
+def _sections(objects: Iterable[Any], known: set[str]) -> Iterator[str]:
+    """Yield a section for each object, after a line for those that their module describes."""
+    objects = list(objects)
+    if plain := [f"`{one.name}`" for one in objects if one.is_attribute and not one.docstring]:
+        yield f"\nThe module exports {', '.join(plain)}.\n"
+    for one in objects:
+        if one.is_class:
+            yield from _class(one, known)
+        elif one.is_function:
+            yield f"\n### {one.name}\n\n{_code(one)}\n{_doc(one)}\n"
+        elif one.docstring:
+            yield f"\n### {one.name}\n\n{_doc(one)}\n"
 
 
-def _fields(one: Any, nearest: list[str], shown_above: set[type]) -> Iterator[str]:
-    inherited = {
-        field.name
-        for base in shown_above
-        if dataclasses.is_dataclass(base)
-        for field in dataclasses.fields(base)
-    }
-    shown = [f for f in dataclasses.fields(one) if f.name not in inherited and f.name[0] != "_"]
-    if nearest:
-        yield f"\nAll fields of `{nearest[0]}`{', and:' if shown else '.'}\n"
-    if shown:
-        notes = _notes(one)
-        yield "\n| field | type | |\n|---|---|---|\n"
-        for field in shown:
-            default = "" if field.default is dataclasses.MISSING else f" = {field.default!r}"
-            kind = f"{_annotation(field.type)}{default}".replace("|", "\\|")
-            yield f"| {field.name} | `{kind}` | {notes.get(field.name, '')} |\n"
+def _class(one: Class, known: set[str]) -> Iterator[str]:
+    """Yield the section of a class, without the members that the section of a base shows."""
+    above = [base for base in one.mro() if base.path in known]
+    shown = {further.path for base in above for further in (base, *base.mro())}
+    own = [base for base in reversed([one, *one.mro()]) if base.path not in shown]
+    is_record = "dataclass" in one.labels
+    constructor = f"{_code(one)}\n" if "__init__" in one.members and not is_record else ""
+    yield f"\n### {one.name}\n\n{constructor}{_doc(one)}\n"
+    yield from (f"\nIt is a `{base}`.\n" for base in one.bases if str(base).startswith("tuple["))
+    if above:
+        yield f"\nInherits its other members from `{above[0].name}`.\n"
+    fields = {name: m for base in own for name, m in base.members.items() if _is_field(m)}
+    if fields and is_record:
+        rows = [(name, f"`{_typed(field)}`", _doc(field)) for name, field in fields.items()]
+        yield _table(("field", "type", ""), rows)
+    yield from _methods(own, prefix=f"{one.name}.")
 
 
-def _notes(one: type) -> dict[str, str]:
-    """Return the docstrings of the fields of a class and of its bases."""
-    found: dict[str, str] = {}
-    for base in reversed(one.__mro__):
-        if not _ours(base):
-            continue
-        body = ast.parse(dedent(inspect.getsource(base))).body[0]
-        assert isinstance(body, ast.ClassDef)
-        for field, text in zip(body.body, body.body[1:], strict=False):
-            if isinstance(field, ast.AnnAssign) and isinstance(text, ast.Expr):
-                assert isinstance(field.target, ast.Name)
-                found[field.target.id] = " ".join(str(ast.literal_eval(text.value)).split())
-    return found
+def _is_field(one: Any) -> bool:
+    return "instance-attribute" in one.labels and bool(one.annotation) and one.name[0] != "_"
 
 
-def _function(function: Callable[..., Any], prefix: str = "", level: int = 3) -> str:
-    name = prefix + function.__name__
-    return f"\n{'#' * level} {name}\n\n{_code(function.__name__, function)}\n{_doc(function)}\n"
+def _methods(classes: list[Class], prefix: str) -> Iterator[str]:
+    """Yield the documented methods and properties. A later class overrides an earlier one."""
+    members = {name: one for base in classes for name, one in base.members.items() if one.docstring}
+    for name, one in members.items():
+        if name[0] != "_" and isinstance(one, Function):
+            yield f"\n#### {prefix}{name}\n\n{_code(one)}\n{_doc(one)}\n"
+        elif name[0] != "_" and isinstance(one, Attribute) and "property" in one.labels:
+            yield f"\n#### {prefix}{name}\n\n`{_text(one.annotation)}`: {_doc(one)}\n"
 
 
-def _code(name: str, function: Callable[..., Any]) -> str:
-    """Return the signature as a code block, wrapped if necessary."""
-    signature = inspect.signature(function)
-    parts, star = [], False
-    for one in signature.parameters.values():
-        if one.name == "self":
-            continue
-        if one.kind is one.KEYWORD_ONLY and not star:
-            star = True
+def _code(one: Class | Function) -> str:
+    """Return the signature, or that of each overload, as a code block."""
+    variants = one.overloads if isinstance(one, Function) and one.overloads else [one]
+    return f"```python\n{''.join(map(_signature, variants))}```\n"
+
+
+def _signature(one: Class | Function) -> str:
+    parts: list[str] = []
+    for parameter in one.parameters:
+        if parameter.kind is ParameterKind.keyword_only and not any(p[0] == "*" for p in parts):
             parts.append("*")
-        kind = "" if one.annotation is one.empty else f": {_annotation(one.annotation)}"
-        default = "" if one.default is one.empty else f" = {one.default!r}"
-        stars = "*" * ((one.kind is one.VAR_POSITIONAL) + 2 * (one.kind is one.VAR_KEYWORD))
-        parts.append(f"{stars}{one.name}{kind}{default}")
-    returns = ""
-    if function.__name__ != "__init__":
-        returns = f" -> {_return_type(function, signature.return_annotation)}"
-    line = f"{name}({', '.join(parts)}){returns}"
-    if inspect.iscoroutinefunction(function):
-        line = f"await {line}"
-    if len(line) > WIDTH:
-        lines = "".join(f"    {part},\n" for part in parts)
-        line = f"{line.partition('(')[0]}(\n{lines}){returns}"
-    return f"```python\n{line}\n```\n"
+        if parameter.kind in STARS:
+            parts.append(f"{STARS[parameter.kind]}{parameter.name}: {_text(parameter.annotation)}")
+        elif parameter.name != "self":
+            parts.append(f"{parameter.name}: {_typed(parameter)}")
+    start = f"await {one.name}" if "async" in one.labels else one.name
+    returns = f" -> {_text(one.returns)}" if isinstance(one, Function) else ""
+    if any(str(decorator.value).endswith("contextmanager") for decorator in one.decorators):
+        start, returns = one.name, returns.replace("Iterator[", "ContextManager[", 1)
+    if len(line := f"{start}({', '.join(parts)}){returns}") <= WIDTH:
+        return f"{line}\n"
+    return f"{start}(\n" + "".join(f"    {part},\n" for part in parts) + f"){returns}\n"
 
 
-def _return_type(function: Callable[..., Any], annotation: object) -> str:
-    text = _annotation(annotation)
-    if hasattr(function, "__wrapped__"):
-        # contextlib has wrapped the generator in a context manager.
-        return re.sub(r"^(Async)?Iterator\[", r"\1ContextManager[", text)
-    return text
+def _typed(one: Any) -> str:
+    """Return the type of a field or parameter, and its default with a constant's name resolved."""
+    default = one.value if isinstance(one, Attribute) else one.default
+    constant: Any = default.resolved if isinstance(default, griffe.ExprName) else None
+    if constant is not None and constant.is_attribute:
+        default = constant.value
+    has_default = default is not None and not str(default).startswith("field(")
+    return _text(one.annotation) + (f" = {default}" if has_default else "")
 
 
-def _annotation(annotation: object) -> str:
-    if annotation is None:
-        return "None"
-    text = annotation if isinstance(annotation, str) else getattr(annotation, "__name__", "")
-    return re.sub(r"\b_\w+\.", "", text)
+def _text(annotation: object) -> str:
+    return re.sub(r"\b_\w+\.", "", str(annotation))
 
 
-def _doc(of: object) -> str:
-    return (inspect.getdoc(of) or "").replace("<", "&lt;")
+def _doc(one: Any) -> str:
+    return str(one.docstring.value if one.docstring else "").replace("<", "&lt;")
 
 
-def _errors(errors: list[type]) -> Iterator[str]:
-    base, *others = sorted(errors, key=_place)
-    yield f"\n{_doc(base)} All are a `{base.__name__}` and have `sqlstate`, `detail` and `hint`.\n"
-    yield "\n| exception | SQLSTATE | |\n|---|---|---|\n"
-    for one in others:
-        yield f"| {one.__name__} | {getattr(one, 'code', '')} | {' '.join(_doc(one).split())} |\n"
+def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:
+    cells = [[" ".join(cell.split()).replace("|", "\\|") for cell in row] for row in rows]
+    lines = [header, ["---"] * len(header), *cells]
+    return "\n" + "".join(f"| {' | '.join(line)} |\n" for line in lines)
 
 
-def _fixtures() -> Iterator[str]:
-    source = ROOT / "python" / "_pgq_sql_pytest.py"
-    yield "\n### Fixtures\n\n| fixture | type | |\n|---|---|---|\n"
-    for node in ast.parse(source.read_text()).body:
-        if isinstance(node, ast.FunctionDef) and node.name.startswith("pgq_"):
-            assert node.returns is not None
-            kind = re.sub(r"^Iterator\[(.*)\]$", r"\1", ast.unparse(node.returns))
-            text = " ".join((ast.get_docstring(node) or "").split())
-            yield f"| {node.name} | `{kind}` | {text} |\n"
+def _errors(base: Class, *others: Class) -> str:
+    rows = [(one.name, str(one["code"].value).strip("'"), _doc(one)) for one in others]
+    text = f"\n{_doc(base)} All are a `{base.name}` and have `sqlstate`, `detail` and `hint`.\n"
+    return text + _table(("exception", "SQLSTATE", ""), rows)
 
 
-def _words() -> Iterator[str]:
-    yield "\nThese are defined in `pgq_sql.words`.\n"
-    yield "\n| type | values |\n|---|---|\n"
-    for name, value in vars(importlib.import_module("pgq_sql.words")).items():
-        if get_origin(value) is Literal:
-            yield f"| {name} | {', '.join(f'`{word}`' for word in get_args(value))} |\n"
+def _fixtures(plugin: Any) -> str:
+    rows = [
+        (one.name, re.sub(r"^`Iterator\[(.*)\]`$", r"`\1`", f"`{one.returns}`"), _doc(one))
+        for one in _exports(plugin)
+        if one.name.startswith("pgq_")
+    ]
+    return "\n### Fixtures\n" + _table(("fixture", "type", ""), rows)
+
+
+def _words(module: Module) -> str:
+    rows = [
+        (name, ", ".join(re.findall("`.*?`", str(one.value).replace("'", "`"))))
+        for name, one in module.members.items()
+        if isinstance(one, Attribute)
+    ]
+    text = "\n## Literal types\n\nThese are defined in `pgq_sql.words`.\n"
+    return text + _table(("type", "values"), rows)
 
 
 def main(arguments: list[str]) -> int:

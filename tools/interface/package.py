@@ -14,13 +14,10 @@ import typer.main
 
 import _pgq_sql_pytest
 import pgq_sql
-from build_python_reference import MODULES, public
 from pgq_sql import cli, errors, words
+from public_names import MODULES, public
 
 from .text import Entries, Interface
-
-DJANGO_MODULES = ("pgq_sql.django", "pgq_sql.django.backend", "pgq_sql.django.testing")
-"""Public modules that the Django page describes instead of the reference."""
 
 PROTOCOL_METHODS = {
     f"__{name}__" for name in ("aenter", "aexit", "call", "enter", "exit", "getitem", "iter", "len")
@@ -41,7 +38,7 @@ def _sqlstates() -> Entries:
 
 
 def _python() -> Entries:
-    for module in ("pgq_sql", *MODULES, *DJANGO_MODULES):
+    for module in ("pgq_sql", *MODULES):
         for name, value in sorted(public(importlib.import_module(module)).items()):
             yield from describe_object(f"{module}.{name}", value)
     for name, value in sorted(vars(words).items()):

@@ -10,7 +10,8 @@ from types import FunctionType
 import pytest
 
 import pgq_sql
-from build_python_reference import MODULES, PAGE, public
+from build_python_reference import PAGE
+from public_names import MODULES, public
 
 TEXT = PAGE.read_text()
 TITLES = re.findall(r"^#{3,4} (.*)$", TEXT, re.MULTILINE)
@@ -27,7 +28,10 @@ def test_the_reference_has_every_name() -> None:
         elif value is not pgq_sql.PgqError:
             assert name in TITLES
     for module in MODULES:
-        assert set(public(importlib.import_module(module))) <= set(TITLES)
+        section = TEXT.partition(f"\n## {module}\n")[2].partition("\n## ")[0]
+        exports = "".join(re.findall(r"^The module exports .*", section, re.MULTILINE))
+        for name in public(importlib.import_module(module)):
+            assert f"\n### {name}\n" in section or f"`{name}`" in exports, f"{module}.{name}"
 
 
 def test_the_reference_has_every_method_of_the_clients() -> None:
