@@ -20,7 +20,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help demo cluster test test-full test-versioned test-python test-lowest test-sql test-all
-.PHONY: lab check sql sync reference freeze bench format dist clean
+.PHONY: lab check sql sync reference docs freeze bench format dist clean
 
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -43,11 +43,15 @@ $(VENV)/.installed-web: $(VENV)/.installed-demo
 	$(PIP) --editable '.[web]'
 	@touch $@
 
+$(VENV)/.installed-docs: pyproject.toml | $(BIN)/python
+	$(PIP) --editable '.[docs]'
+	@touch $@
+
 # pgqueuer also installs a `pgq` command. The second installation restores ours.
 $(VENV)/.installed-dev: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[dev]'
 	$(PIP) --force-reinstall --no-deps --editable .
-	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web
+	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web $(VENV)/.installed-docs
 
 $(VENV)/.installed-bench: $(VENV)/.installed-dev
 	$(PIP) --editable '.[bench-peers]'
@@ -127,6 +131,9 @@ reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line r
 	$(BIN)/python tools/build_reference.py
 	$(BIN)/python tools/build_python_reference.py
 	$(BIN)/python tools/build_cli_reference.py
+
+docs: $(VENV)/.installed-docs ## build the manual as a site in build/site, and check its links
+	@$(BIN)/python tools/build_docs.py
 
 freeze: $(VENV)/.installed-dev ## make the current release's files immutable
 	$(BIN)/python tools/build_sql.py --freeze

@@ -1,0 +1,127 @@
+"""Build the manual as a static site in build/site, and fail on a broken link or anchor.
+
+The pages are written for GitHub. This script copies them to a temporary folder with the
+repository's layout, adds a page for each source file or folder that they link to, and runs Sphinx
+with the settings in tools/site/conf.py. docs/README.md is the navigation.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from urllib.parse import unquote, urlsplit
+
+from markdown_it import MarkdownIt
+
+ROOT = Path(__file__).resolve().parents[1]
+INDEX = "docs/README.md"
+PAGES = ("*.md", "docs/**/*.md", "*/README.md", "tests/*/README.md")
+"""The Markdown files of the site, apart from those that these link to."""
+
+LANGUAGES = {".go": "go", ".js": "js", ".mjs": "js", ".py": "python", ".sql": "sql"}
+MAX_LINKED_FILES = 20
+"""The files of a larger folder get no pages, because each page slows the build."""
+
+UNLISTED = "---\norphan: true\n---\n"
+UNSEARCHED = "---\norphan: true\nnosearch: true\n---\n"
+
+
+def links(page: Path, text: str) -> Iterator[Path]:
+    """Yield the file or folder of each relative link and image in a text of the page."""
+    for block in MarkdownIt().enable("table").parse(text):
+        for token in block.children or ():
+            url = urlsplit(str(token.attrs.get("href") or token.attrs.get("src") or ""))
+            if url.path and not url.scheme and not url.netloc:
+                yield Path(os.path.normpath(page.parent / unquote(url.path)))
+
+
+def navigation(root: Path) -> dict[str, list[Path]]:
+    """Return the pages under each heading of the index, each where the index first links to it."""
+    index = root / INDEX
+    sections, seen = {"": [index]}, {index, root / "README.md"}
+    for section in re.split(r"^## ", index.read_text(), flags=re.MULTILINE)[1:]:
+        pages = [page for page in dict.fromkeys(links(index, section)) if page not in seen]
+        sections[section.partition("\n")[0]] = [page for page in pages if page.suffix == ".md"]
+        seen.update(pages)
+    return sections
+
+
+def toctrees(root: Path, sections: dict[str, list[Path]]) -> str:
+    """Return the navigation as directives for Sphinx's root page."""
+    text = ""
+    for title, pages in sections.items():
+        names = "".join(f"{page.relative_to(root)}\n" for page in pages)
+        caption = f":caption: {title}\n" if title else ""
+        text += f"\n```{{toctree}}\n:hidden:\n{caption}\n{names}```\n"
+    return text
+
+
+def source_page(path: Path, title: str) -> str:
+    """Return a page that shows a source file, or that lists the source files of a folder."""
+    if path.is_dir():
+        found = [one for one in sorted(path.rglob("*")) if one.suffix in (".md", *LANGUAGES)]
+        names = [one.relative_to(path) for one in found if "node_modules" not in one.parts]
+        entry = "* [`{0}`]({1}/{0})\n" if len(names) <= MAX_LINKED_FILES else "* `{0}`\n"
+        body = "".join(entry.format(name, path.name) for name in names)
+    else:
+        body = f"~~~~~~{LANGUAGES.get(path.suffix, 'text')}\n{path.read_text()}\n~~~~~~\n"
+    return f"{UNSEARCHED}# `{title}`\n\n{body}"
+
+
+def stage(root: Path, folder: Path) -> list[str]:
+    """Write Sphinx's sources to the folder. Return the missing files and the unlisted pages."""
+    sections = navigation(root)
+    listed = {page for pages in sections.values() for page in pages}
+    unlisted = sorted(set(root.glob("docs/**/*.md")) - listed)
+    problems = [f"{INDEX}: no link to {page.relative_to(root)}" for page in unlisted]
+    pending = sorted({page for pattern in PAGES for page in root.glob(pattern)})
+    for path in pending:
+        name = path.relative_to(root)
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        if path.suffix in (".png", ".svg"):
+            shutil.copy(path, folder / name)
+            continue
+        if path.suffix != ".md":
+            # MyST resolves a link to `job.sql` to the page `job.sql.md`.
+            text, name = source_page(path, str(name)), Path(f"{name}.md")
+        elif path == root / "README.md":
+            text = path.read_text() + toctrees(root, sections)
+        else:
+            text = ("" if path in listed else UNLISTED) + path.read_text()
+        # MyST would not resolve a link to a folder that ends with a slash.
+        (folder / name).write_text(re.sub(r"(\]\([\w./-]+)/\)", r"\1)", text))
+        for target in links(path, text):
+            if not (target.exists() and root in target.parents):
+                problems.append(f"{name}: broken link to {os.path.relpath(target, root)}")
+            elif target not in pending:
+                pending.append(target)
+    return problems
+
+
+def build(root: Path, site: Path) -> list[str]:
+    """Build the site of the repository at `root`, and return the problems found."""
+    shutil.rmtree(site, ignore_errors=True)
+    with TemporaryDirectory() as scratch:
+        sources = Path(scratch).resolve() / "sources"
+        problems = stage(root, sources)
+        command = [sys.executable, "-m", "sphinx", "--quiet", "--fail-on-warning", "--no-color"]
+        command += ["--jobs", "auto", "--conf-dir", str(ROOT / "tools" / "site")]
+        command += ["--doctree-dir", f"{scratch}/doctrees", str(sources), str(site)]
+        done = subprocess.run(command, check=False, capture_output=True, text=True)
+    if done.returncode:
+        problems += done.stderr.replace(f"{sources}/", "").splitlines() or ["Sphinx failed"]
+    if (site / "README.html").exists():
+        shutil.copy(site / "README.html", site / "index.html")
+    return problems
+
+
+if __name__ == "__main__":
+    if found := build(ROOT, ROOT / "build" / "site"):
+        sys.exit("\n".join(found))
+    print("wrote build/site/index.html")
