@@ -21,7 +21,7 @@ from markdown_it import MarkdownIt
 
 ROOT = Path(__file__).resolve().parents[1]
 INDEX = "docs/README.md"
-PAGES = ("*.md", "docs/**/*.md", "*/README.md", "tests/*/README.md")
+PAGES = ("*.md", "docs/**/*.md", "[!.]*/README.md", "tests/*/README.md")
 """The Markdown files of the site, apart from those that these link to."""
 
 LANGUAGES = {".go": "go", ".js": "js", ".mjs": "js", ".py": "python", ".sql": "sql"}

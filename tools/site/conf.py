@@ -42,7 +42,14 @@ class GitHubAnchors(SphinxTransform):
                 self.document.nameids[name] = slug
 
 
+def collapse_navigation(_app: Sphinx, _page: str, _template: str, context: Any, _tree: Any) -> None:
+    """Keep Furo from copying every heading of the manual for each page's list of titles."""
+    toctree = context["toctree"]
+    context["toctree"] = lambda **options: toctree(**{**options, "collapse": True})
+
+
 def setup(app: Sphinx) -> None:
-    """Register the transform, and show diagrams as text: Mermaid would load from another host."""
+    """Register the hooks, and show diagrams as text: Mermaid would load from another host."""
     app.add_transform(GitHubAnchors)
+    app.connect("html-page-context", collapse_navigation, priority=400)
     app.add_lexer("mermaid", TextLexer)
