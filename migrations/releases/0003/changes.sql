@@ -11866,7 +11866,7 @@ Returns the outcomes of a job's children, one row per child in id order.
 
 `outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
 the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
-has ended. The rows of a dead parent are kept for a redrive.
+has ended. The rows of a dead parent are kept for `redrive`, but not if it becomes a dead letter.
 
 Arguments:
   job_id: The parent.
@@ -15260,8 +15260,9 @@ comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
 Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
-the signals sent to the dead letter. The call is atomic. If a dead letter causes an error, the
-error's DETAIL names it.
+the signals sent to the dead letter. The new job goes to the end of its group, and has no parent,
+children or child results. The call is atomic. If a dead letter causes an error, the error's DETAIL
+names it.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
 

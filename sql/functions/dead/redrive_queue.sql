@@ -106,8 +106,9 @@ comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
 Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
-the signals sent to the dead letter. The call is atomic. If a dead letter causes an error, the
-error's DETAIL names it.
+the signals sent to the dead letter. The new job goes to the end of its group, and has no parent,
+children or child results. The call is atomic. If a dead letter causes an error, the error's DETAIL
+names it.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
 

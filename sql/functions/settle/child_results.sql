@@ -33,7 +33,7 @@ Returns the outcomes of a job's children, one row per child in id order.
 
 `outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
 the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
-has ended. The rows of a dead parent are kept for a redrive.
+has ended. The rows of a dead parent are kept for `redrive`, but not if it becomes a dead letter.
 
 Arguments:
   job_id: The parent.

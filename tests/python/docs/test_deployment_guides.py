@@ -57,6 +57,13 @@ def test_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn, database, 
     run_sql(conn, f"{PAGE}#Set retry windows and retention", pause=0)
 
 
+def test_the_sql_of_the_pipeline_can_be_repeated_and_sets_the_retry_window(conn):
+    for _ in range(2):
+        conn.execute(code(f"{PAGE}#Migrate in the deploy pipeline", "sql"))
+
+    run_sql(conn, f"{PAGE}#Set retry windows and retention", pause=0)
+
+
 def test_each_alert_query_detects_its_condition(conn, connect, roles):
     monitor = connect(roles["shop_monitor"])
     queries = [query for query, _ in STATEMENT.findall(code(f"{PAGE}#Set up alerts", "sql"))]
