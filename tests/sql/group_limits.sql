@@ -14,7 +14,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(140);
+select plan(142);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -195,6 +195,14 @@ select pg_temp.put_group('a3', 'a', 'dropped');
 select is(pg_temp.take('dropped'), 'a3', 'and no pause or usage');
 select pg_temp.later('1 day'), pg_temp.swept(), pg_temp.swept();
 select is(pg_temp.rows_of(:dropped), '{0,0,0}', 'the rows of the dropped queue are deleted');
+
+select create_queue('exported'), _now() as enqueued \gset
+select pg_temp.put_group('x1', 'a', 'exported'), pause_group('exported', 'a');
+select pg_temp.take('exported');
+select cmp_ok(run_at, '>', _now(), 'a claim postpones the job of a paused group')
+from job where id = pg_temp.id('x1');
+select is((line::jsonb ->> 'run_at')::timestamptz, :'enqueued', 'an export has its own run time')
+from export_jobs('{exported}') line where line::jsonb ->> 'type' = 'job';
 
 select * from finish();
 rollback;

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(44);
+select plan(45);
 
 create function pg_temp.second(n integer) returns void language sql as $$
   select pg_temp.at((now() + n * interval '1 s')::text)
@@ -150,6 +150,15 @@ select pg_temp.second(90100), pg_temp.swept();
 select is(array(select token from attempt_start where job_id = pg_temp.id(p)), '{2}',
   'a sweep deletes the start of the first: ' || p)
 from unnest('{renewed,died}'::text[]) p;
+
+select create_queue('kept', keep_done => '1 day', retry_delay => '0');
+select enqueue('kept', '"kept"'), pg_temp.take('kept');
+select pg_temp.settle(action, 'kept') from unnest('{heartbeat,retry}'::text[]) action;
+select pg_temp.take('kept');
+select pg_temp.settle(action, 'kept') from unnest('{heartbeat,ack}'::text[]) action;
+select pg_temp.second(90200), pg_temp.swept();
+select is(array(select token from attempt_start where job_id = pg_temp.id('kept')), '{2}',
+  'also if the job is done');
 
 select dead_letter_job(job_id) from enqueue('q', '"waited"');
 select is_empty($$ select from attempt_start where job_id = pg_temp.id('waited') $$,

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(43);
+select plan(47);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -98,6 +98,19 @@ select enqueue('brief');
 select wait_for(job_id, token, 'go') from claim('brief', 'w');
 select pg_temp.later('2 min');
 select is(signal(10, 'go'), 'stored', 'a signal is not delivered to an expired job');
+
+select create_queue('replaced', visibility_timeout => '1 min');
+select enqueue('replaced', dedup_key => 'k');
+select wait_for(job_id, token, 'go', '1 day') from claim('replaced', 'w');
+select enqueue('replaced', dedup_key => 'k', dedup_mode => 'replace');
+select is(pg_temp.claimed('replaced'), '11/1', 'the replacement of a waiting job is due at once');
+select is_empty('select * from get_steps(11)', 'and has no wait');
+
+select pg_temp.later('1 min');
+select is((save_step(id, token, 'late')).outcome, 'lost', 'an expired lease saves no step')
+from job where id = 11;
+select is((wait_for(id, token, 'late', '0')).outcome, 'lost', 'and begins no wait')
+from job where id = 11;
 
 select * from finish();
 rollback;

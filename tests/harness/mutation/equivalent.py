@@ -18,6 +18,7 @@ EQUIVALENT = {
         "only delays the next watermark"
     ),
     "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
+    "_apply_import/clock/_now() (after r.depth) = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
     "_apply_on_dead/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
     "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",

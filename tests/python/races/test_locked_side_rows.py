@@ -14,11 +14,15 @@ QUEUE_ROWS = {
     "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
     "custom_lease": ("custom_lease", "1, now(), now()"),
     "passed_over": ("passed_over", "1, 'g'"),
+    "group_setting": ("group_setting", "1, 'g', 2"),
+    "group_throttle": ("group_throttle", "1, 'g', now(), '{}', '{}'"),
+    "postponed_job": ("postponed_job", "1, 'g', now(), 1"),
 }
 JOB_ROWS = {
     "attempt_start": "1, 1, now(), now()",
     "job_error": "1, 1, 1, now(), now()",
     "job_retention": "1, '1 hour', now()",
+    "job_step": "1, now(), now(), null, null, 0, 0, false, 'step'",
     "dead_purge": "1, 0, 1, now()",
     "run_limit": "1, 0, '1 hour', null, now()",
     "suspect": "1, 1, 1, now()",
@@ -72,3 +76,34 @@ def test_a_claim_with_its_own_timeout_skips_a_locked_period(stage):
     claim = "count(*) from claim('q', 'w', 1, '1 hour')"
     then = {"count(*) from custom_lease": 2, "get_started_at(1) is null": True}
     stage.race(Race([], lock_all("custom_lease"), claim, 1, [(1, "running", 1, 1)], then=then))
+
+
+@pytest.mark.parametrize("table", ["dead_purge", "job_retention", "job_step"])
+def test_sweep_skips_a_locked_side_row_of_a_live_job(stage, table):
+    stage.select("enqueue('q')")
+    stage.conn.execute(f"insert into {table} values ({JOB_ROWS[table]})")
+    sweep, then = late("count(*) > 0 from sweep()"), {f"count(*) from {table}": 1}
+    stage.race(Race([], lock_all(table), sweep, True, [(1, "ready", 0, 0)], then=then))
+
+
+def test_discard_keeps_the_row_through_which_sweep_finds_a_locked_signal(stage):
+    given = ["enqueue('q')", "signal(1, 'first')", "signal(1, 'second')", "dead_letter_job(1)"]
+    lock, left = lock_all("job_step where name = 'second'"), "count(*) from job_step"
+    stage.race(Race(given, lock, "discard_dead(array[1])", 1, [], then={left: 2}))
+    assert stage.select(late("count(*) from sweep()"), left) == 0
+
+
+def test_redrive_skips_a_locked_purge_time(stage):
+    given = ["""enqueue('q', options => '{"keep_dead": "1 hour"}')""", "dead_letter_job(1)"]
+    redrive, then = "count(*) from redrive('{1}')", {"count(*) from dead_purge": 1}
+    stage.race(Race(given, lock_all("dead_purge"), redrive, 1, [(1, "ready", 0, 0)], then=then))
+
+
+def test_release_of_an_unknown_task_ignores_the_locked_start_of_an_earlier_attempt(stage):
+    claim = "claim('q', 'w')"
+    given = ["enqueue('q')", claim, "heartbeat(1, 1)", "release(1, 1)", claim]
+    release = """outcome from settle_and_claim('{q}', 'w', 0, '{1}', '{2}', '{release}',
+        errors => '{unknown task}')"""
+    then = {"array_agg(unknown_task order by token) from attempt_start": [None, True]}
+    jobs = [(1, "ready", 0, 2)]
+    stage.race(Race(given, lock_all("attempt_start"), release, "released", jobs, then=then))

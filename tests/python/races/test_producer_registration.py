@@ -6,7 +6,8 @@ Otherwise a watermark could pass the uncommitted job, as test_watermarks.py show
 import pytest
 
 from harness.races.interleaving import late, run_step
-from support.servers import wait_until
+from support.servers import wait_for_lock, wait_until
+from support.sql import Call
 
 REGISTERED = """
 select j.id,
@@ -85,6 +86,19 @@ def test_ack_that_requeues_a_parent_registers_a_producer(stage):
         other.execute("select from job where id = 2 for update")
         row = conn.execute("select txid_current() & 4294967295").fetchone()
         assert run_step(conn, "ack(1, 1)") == "acked"
+        assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(1, True)]
+
+
+def test_signal_registers_in_the_lane_to_which_its_job_has_just_moved(stage):
+    stage.select(ENQUEUE, CLAIM, "wait_for(1, 1, 'go')")
+    other, conn = stage.session(), stage.session()
+    with conn.transaction():
+        row = conn.execute("select txid_current() & 4294967295").fetchone()
+        with other.transaction():
+            assert run_step(other, "reprioritize(1, 5)") == "reprioritized"
+            call = Call(conn, "select signal(1, 'go')")
+            wait_for_lock(stage.conn, conn.info.backend_pid)
+        assert call.end() == "delivered"
         assert conn.execute((OWN_LOCKS + REGISTERED).encode(), row).fetchall() == [(1, True)]
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.injection import NO_SWEEP, blocked_call, inject, insert_at, replace_at
+from support.injection import NO_SWEEP, blocked_call, inject, insert_at, replace_at, wrap
 from support.servers import wait_for_lock
 from support.sql import Call, scalar
 from support.watermarks import advance_watermark, claim
@@ -129,6 +129,19 @@ def test_the_watermark_waits_for_an_open_signal(worker, session):
         assert run_step(sender, SIGNAL) == "delivered"
         advance_watermark(worker)
     assert claim(worker) == [1]
+
+
+def test_the_watermark_waits_for_the_replacement_of_a_waiting_job(worker, session):
+    replace = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
+    inject(worker, NO_SWEEP, wrap("_reset_steps", after="perform pg_advisory_xact_lock(7);"))
+    worker.execute(f"select ack(1, 1), {replace}")
+    assert run_step(worker, "w.outcome from claim('q', 'w'), wait_for(job_id, token, 'go') w") == (
+        "waiting"
+    )
+    with blocked_call(worker, session(), f"select {replace}") as call:
+        advance_watermark(worker)
+    assert call.end() == "replaced"
+    assert claim(worker) == [2]
 
 
 def test_a_sweep_finds_a_job_whose_signal_committed_below_the_watermark(stage):
