@@ -94,6 +94,7 @@ schedules list
 schedules next s
 schedules pause s
 schedules resume s
+schedules run s
 schedules remove s
 sweep
 sweep new

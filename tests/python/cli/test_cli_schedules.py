@@ -2,6 +2,7 @@
 
 import pytest
 
+from pgq_sql._schema import _install
 from support import install_methods
 from support.cli import assert_usage_error, pgq, pgq_json
 
@@ -74,6 +75,38 @@ def test_next(database, client):
     assert pgq(database, "schedules", "next", "--cron", "0 0 30 2 *").err == "never\n"
 
 
+def test_run(database, client):
+    pgq(database, *ADD)
+    (before,) = pgq_json(database, "schedules")
+    assert pgq(database, "schedules", "run", "nightly").out == 'schedule "nightly" enqueued job 1\n'
+    assert pgq_json(database, "schedules")[0]["next_run_at"] == before["next_run_at"]
+    client.pause_schedule("nightly")
+    result = pgq_json(database, "schedules", "run", "nightly")
+    assert result == {"name": "nightly", "job_id": 2, "outcome": "inserted"}
+    assert [job.payload for job in client.list_jobs()] == [{"a": 1}] * 2
+    missing = pgq(database, "schedules", "run", "x", fails=True)
+    assert missing.err.startswith('pgq: no such schedule: schedule "x".')
+
+
+@pytest.mark.parametrize(
+    ("option", "reason"),
+    [
+        ({"overlap": "skip"}, "its previous job 1 is unfinished"),
+        ({"dedup_key": "k"}, "job 1 has its dedup key"),
+    ],
+)
+def test_run_fails_if_another_job_prevents_it(option, reason, database, client):
+    client.schedule("s", "q", cron="@yearly", **option)
+    pgq(database, "schedules", "run", "s")
+    result = pgq(database, "schedules", "run", "s", fails=True)
+    assert (result.code, result.out) == (1, f'schedule "s" enqueued nothing: {reason}\n')
+
+
+def test_run_names_the_release_that_it_needs(empty_database):
+    _install.migrate(empty_database, to="0002")
+    assert "0003" in pgq(empty_database, "schedules", "run", "s", fails=True).err
+
+
 def test_errors(database, client):
     result = pgq(database, "schedules", "next", "x", fails=True)
     assert (result.code, result.err) == (
@@ -96,6 +129,8 @@ def test_errors(database, client):
         "add x q --every 1h --misfire some",
         "add x q --every 1h --overlap no",
         "remove",
+        "run",
+        "run x y",
         "next x --cron @daily",
         "next --cron @daily -n -1",
         "--json list",

@@ -241,6 +241,32 @@ def test_health_port_in_use(rejected):
     assert (result.code, result.err) == (1, message)
 
 
+@pytest.mark.parametrize(
+    "arguments",
+    ["jobs:HANDLERS", "jobs:HANDLERS --processes 1 --queue-metrics", "jobs:ASYNC --queue-metrics"],
+)
+def test_metrics(arguments, database, client, folder):
+    client.enqueue("mails", "wait")
+    with started(database, folder, *arguments.split(), "--metrics-port", "0") as process:
+        wait_for_handlers(folder)
+        port = int(re.search(r"on 127.0.0.1 port (\d+)", (folder / "stderr").read_text())[1])
+        running = 'pgq_jobs{queue="mails",state="running"} 1.0'
+        assert (running in probe(port, "/metrics")[1]) == ("--queue-metrics" in arguments)
+        (folder / "go").touch()
+        acked = 'pgq_worker_jobs_total{outcome="acked"} 1.0'
+        wait_until(lambda: acked in probe(port, "/metrics")[1], WAIT_TIMEOUT)
+        process.terminate()
+        assert wait_for_exit(process, folder).startswith("claimed 1, acked 1,")
+
+
+def test_metrics_port_in_use(rejected):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        result = rejected("jobs:HANDLERS", "--metrics-port", str(port))
+    message = f"pgq: cannot serve metrics on 127.0.0.1 port {port}: Address already in use\n"
+    assert (result.code, result.err) == (1, message)
+
+
 def test_drain_timeout_releases_jobs(database, client, folder):
     client.enqueue("mails", "wait")
     with started(database, folder, "jobs:HANDLERS", "--drain-timeout", "0s", "--json") as process:
@@ -368,6 +394,8 @@ def test_waits_for_a_missing_queue(name, database, client, folder):
         (("jobs:HANDLERS", "--max-jobs-per-process", "2"), "without --processes"),
         (("jobs:HANDLERS", "--health-host", "127.0.0.1"), "without --health-port"),
         (("jobs:HANDLERS", "--health-port", "65536"), "health port must be between 0 and 65535"),
+        (("jobs:HANDLERS", "--queue-metrics"), "without --metrics-port"),
+        (("jobs:HANDLERS", "--metrics-port", "65536"), "metrics port must be between 0 and 65535"),
     ],
 )
 def test_usage_error(arguments, message, rejected):

@@ -222,6 +222,7 @@ def test_commands(cluster, client):
         resume-jobs {job}; promote {job}; release-key q1 k; dead-letter {job}; dead; blocked
         dead --by-error; redrive -q q1; export q1; subscribe a.* q2; subscriptions; publish a.b 1
         unsubscribe a.* q2; schedules add s q2 --every 1h; schedules; schedules next s
+        schedules run s
         schedules pause s; schedules resume s; schedules remove s; sweep; enqueue q0 1; create x
         drop x --yes; discard -q q1 --yes; cancel --state ready --yes"""
     for command in script.replace("\n", ";").split(";"):

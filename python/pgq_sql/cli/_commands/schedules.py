@@ -29,7 +29,14 @@ COLUMNS = (
 
 NO_SCHEDULES = "no schedules yet; create one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
 
+RUN_OUTCOMES = {
+    "inserted": "enqueued job {}",
+    "existing": "enqueued nothing: job {} has its dedup key",
+    "overlap": "enqueued nothing: its previous job {} is unfinished",
+}
+
 Names = Annotated[list[str], typer.Argument(metavar="NAME", help="Schedule names.")]
+Name = Annotated[str, typer.Argument(metavar="NAME", help="Schedule name.")]
 Cron = Annotated[
     str | None,
     typer.Option(help="Cron expression (minute hour day month weekday), or a macro like @daily."),
@@ -85,7 +92,7 @@ def _read_schedules(client: Client) -> list[dict[str, Any]]:
 @command("admin")
 def add(
     ctx: Invocation,
-    name: Annotated[str, typer.Argument(metavar="NAME", help="Schedule name.")],
+    name: Name,
     queue: Queue,
     payload: Annotated[
         Any, typer.Argument(parser=json_value, metavar="PAYLOAD", help="A JSON value.")
@@ -142,6 +149,18 @@ def resume(ctx: Invocation, names: Names) -> Result:
     """Resume paused schedules at their next tick."""
     changed = call_for_each(ctx.client, "resume_schedule", names)
     return changes("schedule", changed, "resumed", "was not paused")
+
+
+@group.command()
+@command("admin")
+def run(ctx: Invocation, name: Name) -> Result:
+    """Enqueue a schedule's job now. Exit with 1 if another job prevents that."""
+    result = ctx.client.run_schedule(name)
+    return Result(
+        {"name": name, "job_id": result.job_id, "outcome": result.outcome},
+        f'schedule "{escape(name)}" {RUN_OUTCOMES[result.outcome].format(result.job_id)}',
+        failed=result.outcome != "inserted",
+    )
 
 
 @group.command("next")

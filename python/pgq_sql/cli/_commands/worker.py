@@ -32,6 +32,7 @@ from .._input.options import (
     interval_option,
     size_option,
 )
+from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
 from .._operations.reloading import follow_supervisor, supervise
 from .._operations.running import exiting_on_failure, health_checks, run_worker
@@ -135,6 +136,13 @@ def worker(
         int | None, integer_option("Serve /livez and /readyz on this port.", minimum=0)
     ] = None,
     health_host: Annotated[str, typer.Option(help="Address for --health-port.")] = "127.0.0.1",
+    metrics_port: Annotated[
+        int | None, integer_option("Serve Prometheus metrics on this port.", minimum=0)
+    ] = None,
+    metrics_host: Annotated[str, typer.Option(help="Address for --metrics-port.")] = "127.0.0.1",
+    queue_metrics: Annotated[
+        bool, typer.Option("--queue-metrics", help="Also serve the metrics of all queues.")
+    ] = False,
     until_idle: UntilIdle = False,
     reload: Annotated[
         bool, typer.Option("--reload", help="Restart when a Python file changes. For development.")
@@ -150,6 +158,8 @@ def worker(
     values = dict(locals())
     if health_port is None:
         ctx.reject("without --health-port", "health_host")
+    if metrics_port is None:
+        ctx.reject("without --metrics-port", "metrics_host", "queue_metrics")
     check_dsn(listener_dsn or "", "Check --listener-dsn.")
     references = [one for one in (handlers, client) if one is not None]
     if reload:
@@ -174,7 +184,10 @@ def worker(
         if schedules is not None:
             given["schedules"] = (*periodic, *load_schedules(schedules))
         configure(loaded, label, references, given)
-        with health_checks(loaded, health_host, health_port):
+        with (
+            health_checks(loaded, health_host, health_port),
+            exporting_metrics(loaded, metrics_host, metrics_port, queue_metrics),
+        ):
             return run_worker(loaded, until_idle)
 
 
