@@ -33,6 +33,7 @@ EQUIVALENT = {
     "_blocked_in_group/comparison/(coalesce(j.resume_at, j.run_at), j.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
         "the job is due, so it cannot match itself"
     ),
+    "_defer_group_unparks/clock/_now()": "records an extra group",
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
@@ -65,6 +66,9 @@ EQUIVALENT = {
     ),
     "_group_can_start/clock/_now()": "the next round finds a job that became due meanwhile",
     "_group_can_start/comparison/h.run_at >= tail": "_next_in_groups repeats the check",
+    "_group_limits/comparison/u.total >= l.rate_limit (after not null or)": (
+        "both branches return 0 at the boundary"
+    ),
     "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_insert_job/fence/replaced.token > 0": "_set_started returns a token of 0 or null unchanged",
@@ -74,6 +78,7 @@ EQUIVALENT = {
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
     "_lock_limit_usage/clock/_now()": "briefly counts an expired lease",
     "_lock_limit_usage/fence/r.lease_until is not null": "a later statement repeats the check",
+    "_own_run_at/comparison/j.resume_at < j.run_at": "the two times are equal at the boundary",
     "_park_group_jobs/fence/x.lease_until is null (after _turn_holds_slot() and x.run_at <= clock and)": (
         "the group lock excludes claims"
     ),
@@ -99,6 +104,7 @@ EQUIVALENT = {
     "_try_sweep_lock/call/pg_try_advisory_xact_lock(key)": (
         "concurrent sweeps skip each other's rows"
     ),
+    "_unpark_group_jobs/comparison/s.group_limit > 1": "with one slot, both branches are equal",
     "ack/clock/j.lease_until > _now()": "the job cannot be claimed while ack waits for its row",
     "ack_many/clock/j.lease_until > _now()": "same reason as for ack",
     "alter_queue/clock/_now()": "only a lower bound for run_at",
@@ -112,6 +118,8 @@ EQUIVALENT = {
     "restore_job/clock/d.keep_until > _now()": (
         "a job in legacy history has no row in done_job to wait for"
     ),
+    "resume_group/clock/paused_until = _now()": "the pause has ended either way",
+    "set_group_limits/clock/_now()": "changes only when a sweep deletes the unused row",
     "subscribe/clock/_now()": "the timestamp is informational",
 }
 """Maps the name of each mutant to the reason."""

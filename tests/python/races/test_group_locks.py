@@ -78,3 +78,35 @@ def test_sweep_does_not_wait_for_the_position_of_another(queue, connect):
     queue.execute("set lock_timeout = '5 s'")
     queue.execute("select sweep(4)")
     assert scalar(queue, "select count(*) from group_sweep") == 2
+
+
+def test_parking_locks_each_paused_group_that_it_holds(queue):
+    fill(queue, 20)
+    fill(queue, 20)
+    queue.execute("select pause_group('q', 'g' || i) from generate_series(1, 20) i")
+    with queue.transaction():
+        queue.execute(PARK)
+        assert scalar(queue, GROUP_LOCKS) == scalar(queue, PARKED) == 16
+
+
+def test_a_claim_does_not_lock_a_group_whose_own_slot_is_taken(queue):
+    stop_groups(queue, 1)
+    queue.execute("select set_group_limits('q', 'g1', 1), enqueue('q', group_key => 'a')")
+    with queue.transaction():
+        assert scalar(queue, "select group_key from claim('q', 'w')") == "a"
+        assert scalar(queue, GROUP_LOCKS) == 1
+
+
+@pytest.mark.parametrize("table", ["group_throttle", "postponed_job", "group_setting"])
+def test_sweep_skips_a_locked_row_of_group_limits(queue, connect, table):
+    queue.execute("""
+        insert into group_throttle values (1, 'g', now() - interval '1 day', '{}', '{}');
+        insert into postponed_job values (1, 'g', now() - interval '1 day', 1);
+        insert into group_setting values (1, 'g', null, null, null, now() - interval '1 day')""")
+    connect(autocommit=False).execute(f"select from pgq_sql.{table} for update")
+    queue.execute("set lock_timeout = '2 s'")
+    queue.execute("select _sweep_group_limits(100)")
+    left = """select 'group_throttle' from group_throttle
+        union all select 'postponed_job' from postponed_job
+        union all select 'group_setting' from group_setting"""
+    assert queue.execute(left).fetchall() == [(table,)]

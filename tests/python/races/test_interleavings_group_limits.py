@@ -296,3 +296,31 @@ def test_a_job_that_is_parked_after_a_later_one_was_postponed_starts_first(stage
 def test_a_retry_in_an_exhausted_group_starts_first(stage):
     stage.select(own_rate(1), CLAIM_ONE, "retry(1, 1)", CLAIM)
     assert 1 in started_among_other_groups(stage)
+
+
+def test_a_parked_job_that_can_expire_starts_before_a_later_postponed_one(stage):
+    stage.select("purge_queue('q')", "alter_queue('q', expires_in => '1 day')", *[ENQUEUE] * 5)
+    stage.select(own_rate(1), "pause_group('q', 'g', duration => '10 min')")
+    overlap(stage, "cancel(6)", CLAIM, commits=False)
+    assert stage.select(CLAIM) == []
+    assert stage.select(POSTPONED) == [7]
+    assert 6 in started_among_other_groups(stage)
+
+
+def test_a_locked_job_does_not_use_the_rate(stage):
+    stage.select(own_rate(1))
+    assert overlap(stage, "cancel(1)", CLAIM, commits=False) == []
+    assert stage.select(STARTS) is None
+    assert stage.select(CLAIM) == [1]
+
+
+def test_a_claim_postpones_another_job_while_the_postponed_one_is_locked(stage):
+    stage.select("pause_group('q', 'g', duration => '10 min')", CLAIM, ENQUEUE)
+    assert overlap(stage, "id from job where id = 1 for update", CLAIM) == []
+    assert stage.select(POSTPONED) == [1, 2]
+
+
+def test_a_claim_does_not_postpone_a_locked_parked_job(stage, slots):
+    stage.select(CLAIM, CLAIM, "pause_group('q', 'g', duration => '10 min')", ENQUEUE)
+    assert overlap(stage, f"id from job where id = {slots + 1} for update", CLAIM) == []
+    assert stage.select(POSTPONED) == [slots + 2]

@@ -79,3 +79,13 @@ def test_an_earlier_time_notifies_an_idle_consumer(client, conn):
     conn.execute(f'listen "{channel}"')
     assert client.reschedule(job_id, delay=timedelta(hours=1)) == "rescheduled"
     assert len(list(conn.notifies(timeout=10, stop_after=1))) == 1
+
+
+def test_a_suspended_job_notifies_no_consumer(client, conn):
+    job_id = client.enqueue("q").job_id
+    client.suspend(job_id)
+    (channel,) = conn.execute("select pgq_sql.wait_begin('q')").fetchone()
+    conn.execute(f'listen "{channel}"')
+    assert client.reschedule(job_id, delay=timedelta(hours=1)) == "rescheduled"
+    conn.execute("select pg_notify(%s, 'end')", [channel])
+    assert [one.payload for one in conn.notifies(timeout=10, stop_after=1)] == ["end"]

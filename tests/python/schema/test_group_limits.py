@@ -12,6 +12,8 @@ from support.sql import scalar
 UNLIMITED = 1_000_000_000
 LIMITS = [1, 3, UNLIMITED]
 IN_LANE = "select count(*) from job where run_at <= _now() and lease_until is null"
+ENTRIES = """select pg_stat_get_xact_tuples_returned('job_line'::regclass)
+    + pg_stat_get_xact_tuples_returned('job_place'::regclass)"""
 
 
 @pytest.fixture(params=["fifo", "round_robin"])
@@ -234,6 +236,7 @@ def test_a_held_backlog_hides_no_group_and_leaves_the_lane(q, limit):
     q.execute("select pause_group('q', 'big')")
     small = add(q, "a")
     assert [job[0] for job in claim(q, 1)] == small
+    assert scalar(q, PARKED) <= 3000, "the claim parks only a part of the backlog"
     while scalar(q, IN_LANE):
         assert claim(q, 1) == []
         assert scalar(q, "select claim_delay_ms('q')") == 1 or scalar(q, IN_LANE) == 0
@@ -269,11 +272,23 @@ def test_slots_added_to_the_queue_during_a_pause_are_used_after_it(q):
 
 def entries_read(conn, n):
     """Returns the jobs of one claim, and how many entries of the group indexes it read."""
-    entries = """select pg_stat_get_xact_tuples_returned('job_line'::regclass)
-        + pg_stat_get_xact_tuples_returned('job_place'::regclass)"""
     with conn.transaction():
-        before = scalar(conn, entries)
-        return claim(conn, n), scalar(conn, entries) - before
+        before = scalar(conn, ENTRIES)
+        return claim(conn, n), scalar(conn, ENTRIES) - before
+
+
+def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_group(q):
+    alter(q, UNLIMITED)
+    add(q, "a", 200)
+    q.execute("select retry(job_id, token, delay => '1 hour') from claim('q', 'w', 200)")
+    add(q, "a")
+    can_start = "select _group_can_start(_find_queue('q'), 'a', '-infinity')"
+    # The first call marks the entries of old row versions as dead.
+    assert scalar(q, can_start)
+    with q.transaction():
+        before = scalar(q, ENTRIES)
+        assert scalar(q, can_start)
+        assert scalar(q, ENTRIES) - before < 50
 
 
 @pytest.mark.parametrize("delay", ["0", "1 hour"])
