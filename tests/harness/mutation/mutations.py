@@ -337,6 +337,11 @@ def install_mutant(conn: Connection, mutant: Mutant) -> None:
     """Replaces the installed function with the mutant."""
     conn.execute("set search_path = pgq_sql, pg_temp")
     conn.execute(mutant.source.encode())
+    # Otherwise doctor would report the changed function, and its tests would detect every mutant.
+    conn.execute(
+        "update routine r set hash = h.hash from _function_hashes() h"
+        " where h.signature = r.signature and h.hash <> r.hash"
+    )
 
 
 def named(name: str) -> Mutant:
