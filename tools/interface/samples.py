@@ -13,7 +13,8 @@ from pgq_sql.testing import drain
 
 from .sample_tasks import CALLS, echo_tasks
 
-# Retention periods and deadlines are long, so that nothing in a sample expires.
+# Retention periods and deadlines are long, so that nothing in a sample expires. Every job stays
+# stored, so the ids have no gaps.
 JOBS = r"""
     set search_path = pgq_sql;
     select create_queue('letters'), create_queue('dropped', keep_dead => '36500 days');
@@ -66,7 +67,7 @@ JOBS = r"""
     select enqueue('mails', '[12345678901234567.890, true, "é😀\\"]', headers => '{"h": null}');
 
     -- A paused group with a postponed and a parked job, and a group that has used its rate.
-    select create_queue('tenants', group_limit => unlimited(),
+    select create_queue('tenants', group_limit => unlimited(), keep_done => '36500 days',
       options => '{"group_rate_limit": 100, "group_rate_interval": "1 min"}');
     select pause_group('tenants', 'paused'), pause_group('tenants', 'idle', '2100-01-01Z'),
       set_group_limits('tenants', 'slow', 2, 1, '36500 days'),

@@ -56,13 +56,15 @@ def test_imported_jobs_run(folder, database):
         for state, action in {"suspended": client.resume, "cancelled": client.restore_job}.items():
             (job,) = client.list_jobs(queue="mails", state=state)
             action(job.job_id)
-        assert len(client.redrive_queue("letters")) == 1
+        letters = client.list_jobs(queue="letters")
+        assert len(client.redrive_queue("letters")) == len(letters) > 0
         assert client.unblock_group("groups", "blocked") == 1
         client.resume_queue("routed")
         assert [job.payload for job in client.pop("routed")] == ["letter"]
 
-        pending = {job.job_id for job in client.list_jobs() if job.state not in ("dead", "done")}
         handlers = dict.fromkeys(["mails", "groups"], lambda _: None)
+        live = [job for job in client.list_jobs() if job.state not in ("dead", "done")]
+        pending = {job.job_id for job in live if job.queue in handlers}
         jobs = [run.job for run in drain(client, handlers, with_scheduled=True).runs]
     assert sorted(job.job_id for job in jobs) == sorted(pending)
     order = [job.payload for job in jobs]
@@ -71,6 +73,27 @@ def test_imported_jobs_run(folder, database):
     assert [job.payload for job in jobs if job.group_key == "g"] == [
         f"group {n}" for n in range(1, 5)
     ]
+
+
+def test_imported_steps_and_group_limits_apply(folder, database):
+    if folder.name == "0.2.0":
+        pytest.skip("the release had no steps and no limits per group")
+    pgq_json(database, "import", str(folder / "export.jsonl"))
+    with Client(database) as client:
+        assert client.claim("tenants", "w", 10) == []
+        client.resume_group("tenants", "paused")
+        assert [job.group_key for job in client.claim("tenants", "w", 10)] == ["paused"] * 2
+
+        (waiting,) = client.list_jobs(queue="steps")
+        assert client.claim("steps", "w") == []
+        client.signal(waiting.job_id, "approved", "yes")
+
+        def resume(job):
+            return job.step("charge", pytest.fail), job.wait_for("ask", signal="approved")
+
+        seen = []
+        drain(client, {"steps": lambda job: seen.append(resume(job))}, reraise=True)
+    assert seen == [({"id": 7}, "yes")]
 
 
 def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
