@@ -13942,6 +13942,329 @@ Example:
   -- 1 | 1 | retried
 $comment$;
 
+-- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
+-- returns their number.
+--
+-- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
+-- Raises: nothing.
+-- Notes:  The budget is charged the stored size, because a deletion does not decompress.
+create or replace function _delete_dead_jobs(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed constant record := _budget_left('dead');
+  bytes bigint;
+begin
+  if coalesce(cardinality(ids), 0) = 0 then
+    return 0::bigint;
+  end if;
+  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
+  from (
+    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
+    from (
+      select x.id, x.dead_at,
+        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+      from dead_job x
+      where x.id = any (ids)
+      offset 0
+    ) d
+  ) u
+  where u.before < allowed.bytes;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  delete from dead_job d where d.id = any (ids);
+  perform _spend_budget('dead', cardinality(ids), bytes);
+  perform _delete_side_rows(ids);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
+
+-- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
+-- and returns their number.
+--
+-- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
+create or replace function _purge_by_own_retention(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  outdated tid[];
+begin
+  select array_agg(u.job_id) filter (where u.applies),
+    array_agg(u.ctid) filter (where not u.applies)
+  into ids, outdated
+  from (
+    select p.ctid, p.job_id, exists (
+      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+    from dead_purge p
+    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
+    order by p.purge_at
+    limit n
+    for update skip locked
+  ) u;
+  if outdated is not null then
+    delete from dead_purge p where p.ctid = any (outdated);
+    perform _spend_budget('dead', cardinality(outdated));
+  end if;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  -- The job may have been redriven and have died again since the statement above.
+  return _delete_dead_jobs(array(
+    select d.id
+    from dead_job d
+    where d.id = any (ids)
+      and not d.blocks
+      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+    for update skip locked));
+end
+$$;
+
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
+
+-- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
+-- their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
+--         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
+--         reads the range once more.
+create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  ids bigint[];
+  kept bigint[];
+  last_at timestamptz;
+  step record;
+begin
+  select array_agg(d.id), max(d.dead_at),
+    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
+  into ids, last_at, kept
+  from (
+    select x.id, x.dead_at, x.redrives
+    from dead_job x
+    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
+    order by x.dead_at
+    limit n
+    for update skip locked
+  ) d;
+  if kept is null then
+    return _delete_dead_jobs(ids);
+  end if;
+
+  -- A job that died under release 0002 has no row in dead_purge.
+  perform _schedule_dead_purges(kept);
+  step := _purge_dead_range(queue_id, start, last_at, n);
+  perform _spend_budget('dead', cardinality(kept));
+  if step.complete then
+    delete from dead_scan s
+    where s.ctid = any (array(
+      select x.ctid from dead_scan x
+      where x.queue_id = queue_id and x.dead_until = 'infinity'
+      for update skip locked));
+    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
+    perform _add_dead_scan(queue_id, start, last_at, waits => true);
+  end if;
+  return step.purged;
+end
+$$;
+
+comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
+
+-- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
+-- returns their number.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  A dead job that blocks its group is never purged.
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
+    then clock - target.keep_dead else '-infinity' end;
+  purged bigint := 0::bigint;
+begin
+  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
+    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  purged := purged + _purge_by_queue_retention(
+    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  if exists (select from dead_scan s where s.queue_id = target.id) then
+    purged := purged + _recheck_dead_jobs(
+      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  end if;
+  return purged;
+end
+$$;
+
+comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
+
+-- _purge_dead_range: deletes up to n jobs without their own keep_dead from a range of dead_at.
+-- `complete` is false if a limit may have stopped it.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
+--         as the last one. The index has no order among these, so a range cannot divide them.
+create or replace function _purge_dead_range(
+  queue_id bigint,
+  dead_after timestamptz,
+  dead_until timestamptz,
+  n integer,
+  out purged bigint,
+  out complete boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id
+    from dead_job d
+    where d.queue_id = _purge_dead_range.queue_id
+      and d.dead_at > dead_after and d.dead_at <= dead_until
+      and not d.blocks
+      and _own_keep_dead(d.id, d.redrives) is null
+    order by d.dead_at
+    limit n
+    for update skip locked);
+begin
+  purged := _delete_dead_jobs(ids);
+  complete := purged = cardinality(ids) and purged < n;
+end
+$$;
+
+comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
+
+-- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
+-- without their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
+-- Raises: nothing.
+-- Notes:  A range stays until no such job is left in it. It also stays while it ends after
+--         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
+--         the last job before it, or if the clock was set back before it.
+create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start timestamptz;
+  scan record;
+  examined bigint;
+  last_at timestamptz;
+  deleted bigint;
+  purged bigint := 0::bigint;
+begin
+  for scan in
+    select s.ctid, s.dead_after, s.dead_until,
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
+    from dead_scan s
+    where s.queue_id = queue_id
+    order by s.dead_until
+    limit least(n, 100)
+  loop
+    exit when n <= 0;
+    if scan.dead_until = 'infinity' then
+      continue when scan.dead_after < _now() and exists (
+        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
+    else
+      continue when scan.waiting;
+    end if;
+    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
+    continue when not found;
+
+    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < start then
+      scan.dead_until := least(scan.dead_until, start);
+      select count(*), max(d.dead_at) into examined, last_at
+      from (
+        select x.dead_at
+        from dead_job x
+        where x.queue_id = queue_id
+          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
+          and not x.blocks
+        order by x.dead_at
+        limit n
+      ) d;
+      if examined > 0 then
+        exit when last_at >= cutoff;
+        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
+        purged := purged + deleted;
+        n := n - examined::integer;
+        perform _spend_budget('dead', greatest(examined - deleted, 0));
+        continue when exists (
+          select from dead_job d
+          where d.queue_id = queue_id
+            and d.dead_at > scan.dead_after and d.dead_at <= last_at
+            and not d.blocks
+            and _own_keep_dead(d.id, d.redrives) is null);
+        if n = 0 and last_at < scan.dead_until then
+          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
+          exit;
+        end if;
+      end if;
+    end if;
+    delete from dead_scan s where s.ctid = scan.ctid;
+  end loop;
+  return purged;
+end
+$$;
+
+comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
+
 -- queues: queues and their current settings.
 create or replace view queues as
 select
@@ -25065,53 +25388,6 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
--- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
--- returns their number.
---
--- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
--- Raises: nothing.
--- Notes:  The budget is charged the stored size, because a deletion does not decompress.
-create or replace function _delete_dead_jobs(ids bigint[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  allowed constant record := _budget_left('dead');
-  bytes bigint;
-begin
-  if coalesce(cardinality(ids), 0) = 0 then
-    return 0::bigint;
-  end if;
-  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
-  from (
-    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
-    from (
-      select x.id, x.dead_at,
-        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
-      from dead_job x
-      where x.id = any (ids)
-      offset 0
-    ) d
-  ) u
-  where u.before < allowed.bytes;
-  if ids is null then
-    return 0::bigint;
-  end if;
-  delete from dead_job d where d.id = any (ids);
-  perform _spend_budget('dead', cardinality(ids), bytes);
-  perform _delete_side_rows(ids);
-  return cardinality(ids)::bigint;
-end
-$$;
-
-comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
-
 -- _expire_in_queue: dead-letters up to n expired jobs of one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
@@ -25628,282 +25904,6 @@ end
 $$;
 
 comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
-
--- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
--- and returns their number.
---
--- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
-create or replace function _purge_by_own_retention(queue_id bigint, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  ids bigint[];
-  outdated tid[];
-begin
-  select array_agg(u.job_id) filter (where u.applies),
-    array_agg(u.ctid) filter (where not u.applies)
-  into ids, outdated
-  from (
-    select p.ctid, p.job_id, exists (
-      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
-    from dead_purge p
-    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
-    order by p.purge_at
-    limit n
-    for update skip locked
-  ) u;
-  if outdated is not null then
-    delete from dead_purge p where p.ctid = any (outdated);
-    perform _spend_budget('dead', cardinality(outdated));
-  end if;
-  if ids is null then
-    return 0::bigint;
-  end if;
-  -- The job may have been redriven and have died again since the statement above.
-  return _delete_dead_jobs(array(
-    select d.id
-    from dead_job d
-    where d.id = any (ids)
-      and not d.blocks
-      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
-    for update skip locked));
-end
-$$;
-
-comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
-
--- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
--- their own keep_dead, and returns their number.
---
--- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
---         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
---         reads the range once more.
-create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-  ids bigint[];
-  kept bigint[];
-  last_at timestamptz;
-  step record;
-begin
-  select array_agg(d.id), max(d.dead_at),
-    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
-  into ids, last_at, kept
-  from (
-    select x.id, x.dead_at, x.redrives
-    from dead_job x
-    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
-    order by x.dead_at
-    limit n
-    for update skip locked
-  ) d;
-  if kept is null then
-    return _delete_dead_jobs(ids);
-  end if;
-
-  -- A job that died under release 0002 has no row in dead_purge.
-  perform _schedule_dead_purges(kept);
-  step := _purge_dead_range(queue_id, start, last_at, n);
-  perform _spend_budget('dead', cardinality(kept));
-  if step.complete then
-    delete from dead_scan s
-    where s.ctid = any (array(
-      select x.ctid from dead_scan x
-      where x.queue_id = queue_id and x.dead_until = 'infinity'
-      for update skip locked));
-    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
-    perform _add_dead_scan(queue_id, start, last_at, waits => true);
-  end if;
-  return step.purged;
-end
-$$;
-
-comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
-
--- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
--- returns their number.
---
--- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged.
-create or replace function _purge_dead_jobs(target queue, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
-    then clock - target.keep_dead else '-infinity' end;
-  purged bigint := 0::bigint;
-begin
-  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
-    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
-  end if;
-  purged := purged + _purge_by_queue_retention(
-    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
-  if exists (select from dead_scan s where s.queue_id = target.id) then
-    purged := purged + _recheck_dead_jobs(
-      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
-  end if;
-  return purged;
-end
-$$;
-
-comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
-
--- _purge_dead_range: deletes up to n jobs without their own keep_dead from a range of dead_at.
--- `complete` is false if a limit may have stopped it.
---
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
---         as the last one. The index has no order among these, so a range cannot divide them.
-create or replace function _purge_dead_range(
-  queue_id bigint,
-  dead_after timestamptz,
-  dead_until timestamptz,
-  n integer,
-  out purged bigint,
-  out complete boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids constant bigint[] := array(
-    select d.id
-    from dead_job d
-    where d.queue_id = _purge_dead_range.queue_id
-      and d.dead_at > dead_after and d.dead_at <= dead_until
-      and not d.blocks
-      and _own_keep_dead(d.id, d.redrives) is null
-    order by d.dead_at
-    limit n
-    for update skip locked);
-begin
-  purged := _delete_dead_jobs(ids);
-  complete := purged = cardinality(ids) and purged < n;
-end
-$$;
-
-comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
-
--- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
--- without their own keep_dead, and returns their number.
---
--- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
--- Raises: nothing.
--- Notes:  A range stays until no such job is left in it. It also stays while it ends after
---         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
---         the last job before it, or if the clock was set back before it.
-create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  start timestamptz;
-  scan record;
-  examined bigint;
-  last_at timestamptz;
-  deleted bigint;
-  purged bigint := 0::bigint;
-begin
-  for scan in
-    select s.ctid, s.dead_after, s.dead_until,
-      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
-    from dead_scan s
-    where s.queue_id = queue_id
-    order by s.dead_until
-    limit least(n, 100)
-  loop
-    exit when n <= 0;
-    if scan.dead_until = 'infinity' then
-      continue when scan.dead_after < _now() and exists (
-        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
-    else
-      continue when scan.waiting;
-    end if;
-    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
-    continue when not found;
-
-    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-    if scan.dead_until < 'infinity' and scan.dead_after < start then
-      scan.dead_until := least(scan.dead_until, start);
-      select count(*), max(d.dead_at) into examined, last_at
-      from (
-        select x.dead_at
-        from dead_job x
-        where x.queue_id = queue_id
-          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
-          and not x.blocks
-        order by x.dead_at
-        limit n
-      ) d;
-      if examined > 0 then
-        exit when last_at >= cutoff;
-        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
-        purged := purged + deleted;
-        n := n - examined::integer;
-        perform _spend_budget('dead', greatest(examined - deleted, 0));
-        continue when exists (
-          select from dead_job d
-          where d.queue_id = queue_id
-            and d.dead_at > scan.dead_after and d.dead_at <= last_at
-            and not d.blocks
-            and _own_keep_dead(d.id, d.redrives) is null);
-        if n = 0 and last_at < scan.dead_until then
-          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
-          exit;
-        end if;
-      end if;
-    end if;
-    delete from dead_scan s where s.ctid = scan.ctid;
-  end loop;
-  return purged;
-end
-$$;
-
-comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
 
 -- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
 --
