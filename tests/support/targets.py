@@ -14,6 +14,7 @@ TESTS = Path(__file__).resolve().parents[1] / "python"
 NAMES = ("quick", "full", "versioned", "python")
 
 FULL = (
+    "compatibility",
     "django_app",
     "docs",
     "faults",
