@@ -32,6 +32,7 @@ def session(connect):
 
 def test_calls_in_progress_complete(session):
     conn, migrator, blocker = session(), session(), session()
+    migrate(conn, "0003")
     conn.execute(SETUP)
     storage = set(column(conn, STORAGE))
     migrator.execute(script("0003", "0002"))

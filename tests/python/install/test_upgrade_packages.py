@@ -10,6 +10,7 @@ import pytest
 from bench.harness.baseline import COMMITS, extract_old_package
 from pgq_sql import Client
 from pgq_sql._schema import _install
+from pgq_sql._sql_interface import FUNCTIONS
 from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
 from support import catalog, task_values
@@ -115,8 +116,9 @@ def test_router_forwards_to_upgraded_shards(
             assert client.enqueue("after", {}).job_id >> 46 == 1
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
             # Only the package of the shards' release knows the routes of its new functions.
-            refused = old_pgq(package, router, "router", "upgrade", fails=True)
-            assert "Upgrade the package to the version that migrated the shard" in refused
+            added = any(function.release > release for function in FUNCTIONS.values())
+            output = old_pgq(package, router, "router", "upgrade", fails=added)
+            assert ("Upgrade the package" if added else f"at release {NEWEST}") in output
             assert upgrade_router(router) == client.schema_version() == NEWEST
             assert [job.queue for job in client.list_jobs()] == ["before", "after"]
 

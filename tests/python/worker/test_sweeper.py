@@ -12,7 +12,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from support.cli import pgq
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.servers import wait_until
-from support.upgrade import OLDER, migrate
+from support.upgrade import migrate
 from support.workers import NEVER, WAIT_TIMEOUT, Record, messages, running, set_timings
 
 HOUR = timedelta(hours=1)
@@ -149,7 +149,7 @@ def test_failing_sweep_is_logged_once(client, conn, caplog):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("release", OLDER)
+@pytest.mark.parametrize("release", ["0001", "0002"])
 def test_sweeps_begin_after_the_upgrade(empty_database, server, connect, caplog, release):
     conn = connect(empty_database)
     migrate(conn, release)
