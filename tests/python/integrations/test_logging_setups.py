@@ -1,7 +1,6 @@
 """Logging, structlog and the manual's Sentry recipe work alike in threads and child processes."""
 
 import json
-import logging
 import os
 import re
 import subprocess
@@ -9,7 +8,6 @@ import sys
 
 import pytest
 
-from pgq_sql.worker._process._logs import handle_forwarded
 from support.servers import ROOT
 
 REQUESTS = ("r1", "r2")
@@ -69,16 +67,48 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
         assert [one for one in crumbs if one.startswith("charging")] == [f"charging {request}"]
 
 
-def test_the_parent_applies_a_further_filter_of_the_same_class(caplog, monkeypatch):
-    class Redact:
-        def __init__(self, secret):
-            self.secret = secret
+@pytest.fixture(scope="module")
+def masked_logs(server, template, tmp_path_factory):
+    """The lines of each destination, after `support.masking_app` has run in a child process."""
+    folder = tmp_path_factory.mktemp("masks")
+    with server.database(template) as name:
+        finished = subprocess.run(
+            [sys.executable, "-m", "support.masking_app"],
+            cwd=folder,
+            env=os.environ | {"PGQ_DSN": server.dsn(name), "PYTHONPATH": str(ROOT / "tests")},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+    assert (finished.returncode, finished.stderr) == (0, "")
+    return {path.name: path.read_text().splitlines() for path in folder.iterdir()}
 
-        def filter(self, record):
-            record.msg = record.msg.replace(self.secret, "***")
-            return True
 
-    monkeypatch.setattr(logging.getLogger("shop"), "filters", [Redact("a"), Redact("hunter2")])
-    values = {"name": "shop", "msg": "a hunter2", "levelno": logging.ERROR}
-    handle_forwarded(json.dumps([values, [Redact.__qualname__], {}, True]))
-    assert caplog.messages == ["a ***"]
+def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
+    assert [name for name, lines in masked_logs.items() if "hunter2" in "".join(lines)] == []
+
+
+@pytest.mark.parametrize(
+    ("destination", "lines"),
+    [
+        ("handler filter", ["r1 key=***", "r1 plain"]),
+        ("logger filter", ["r1 key=***", "r1 plain"]),
+        ("added to the logger", ["r1 key=***", "r1 plain"]),
+        ("added to the handler", ["None key=***", "None plain"]),
+        ("emits in the child", ["key=***", "plain"]),
+        ("formatter", ["r1 key=***", "r1 plain"]),
+        ("prefix", ["r1 [r1] key=***", "r1 [r1] plain"]),
+        ("rejects secrets", ["r1 plain"]),
+        ("requires a context", ["r1 key=***", "r1 plain"]),
+        ("escapes", ["r1 a &amp; b"]),
+        ("both register", ["r1 *** ***"]),
+        ("extra", ["r1 ***"]),
+        ("signal", ["r1 first", "r1 from the signal handler"]),
+    ],
+)
+def test_a_record_keeps_the_childs_context_and_is_changed_once(masked_logs, destination, lines):
+    assert masked_logs[destination] == lines
+
+
+def test_a_secret_is_masked_in_the_traceback(masked_logs):
+    assert masked_logs["traceback"][-1] == "ValueError: key=***"

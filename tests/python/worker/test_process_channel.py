@@ -39,16 +39,6 @@ def test_messages_of_any_size_arrive_in_order_and_before_the_end(ends):
         receiver.receive()
 
 
-def test_reading_ahead_ends_when_the_other_end_closes_and_keeps_its_messages(ends):
-    parent, child = map(Channel, ends)
-    with ThreadPoolExecutor(1) as executor:
-        sending = executor.submit(parent.send_reading_ahead, "x" * 3_000_000)
-        child.send("y" * 3_000_000)
-        child.close()
-        assert isinstance(sending.exception(), EOFError | OSError)
-    assert parent.receive(0) == ("y" * 3_000_000,)
-
-
 def test_a_partial_message_does_not_block_a_receive_with_a_timeout(ends):
     first, second = map(Channel, ends)
     first.send("ready")

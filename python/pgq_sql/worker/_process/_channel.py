@@ -32,22 +32,8 @@ class Channel:
 
     def send(self, *message: object) -> None:
         """Send a message. Only one thread at a time may call this."""
-        self._socket.sendall(_frame(message))
-
-    def send_reading_ahead(self, *message: object) -> None:
-        """Like `send`, but buffer incoming data for `receive`, so that both ends can send at once.
-
-        Only the thread that receives may call this. Raise EOFError if the other end is closed.
-        """
-        rest = memoryview(_frame(message))
-        while rest:
-            try:
-                rest = rest[self._socket.send(rest, socket.MSG_DONTWAIT) :]
-            except BlockingIOError:
-                either = select.poll()
-                either.register(self._socket, select.POLLIN | select.POLLOUT)
-                if any(events & select.POLLIN for _, events in either.poll()):
-                    self._read()
+        data = pickle.dumps(message)
+        self._socket.sendall(_LENGTH.pack(len(data)) + data)
 
     def receive(self, timeout: float | None = None) -> Any:
         """Return the next message, or None after `timeout` seconds without data.
@@ -71,11 +57,6 @@ class Channel:
         if not (data := self._socket.recv(_READ_SIZE)):
             raise EOFError
         self._unread += data
-
-
-def _frame(message: tuple[object, ...]) -> bytes:
-    data = pickle.dumps(message)
-    return _LENGTH.pack(len(data)) + data
 
 
 class SharedFlag:

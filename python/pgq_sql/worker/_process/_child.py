@@ -3,10 +3,10 @@
 The child loads the application and sends `ready` or `failed`. For each `call` it sets the flag
 `started`, sends `returned` if the call has a timeout, and sends `finished`. During a call it may
 send `transaction` and `progress`, and it sends `waiting` while the handler waits for a result. It
-sends `log` at any time, and ends on `exit`.
+ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
-sends `lost`, and confirms `transaction` and `progress` with `recorded`.
+sends `lost`, and confirms `transaction` and `progress` with `recorded`. Log records use a third.
 """
 
 from __future__ import annotations
@@ -57,14 +57,15 @@ from ._rows import Row, from_row, key_of
 
 CONNECTIONS = 8
 """The connection limit for one call, which may use several jobs of a batch at once."""
-THREAD_TIMEOUT = 3.0
+THREAD_TIMEOUT = 5.0
 """Seconds that an exiting child waits for threads before it runs its exit handlers."""
 
 
-def main(calls: int, notices: int, started: int) -> None:
+def main(calls: int, notices: int, logs: int, started: int) -> None:
     """Run handlers for the parent that has passed these file descriptors."""
     channel = _open_channel(calls)
     parent = Parent(channel, _open_channel(notices), SharedFlag(started))
+    log_channel = _open_channel(logs)
     os.close(started)
     with ExitStack() as stack:
         stack.callback(lambda: limit_exit(time.monotonic() + THREAD_TIMEOUT))
@@ -79,7 +80,7 @@ def main(calls: int, notices: int, started: int) -> None:
             (load,) = channel.receive()
             application = load()
             del vars(current_process())["_inheriting"]
-            forward_logs(log_settings, partial(parent.send, "log"))
+            forward_logs(log_settings, log_channel)
             handlers = Handlers(application, label, parent, stack)
         except BaseException as error:
             parent.send("failed", error_text(error))
@@ -206,7 +207,7 @@ class Handlers:
         run: Callable[..., object] = operator.call
         self._call: Callable[..., object] = _django.call
         if isinstance(client, AsyncClient):
-            run = partial(_run_in_loop, stack.enter_context(event_loop()))
+            run = partial(_run_in_loop, stack.enter_context(event_loop(time.monotonic)))
             self._call = partial(_django.call, run, _django.call_async)
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)

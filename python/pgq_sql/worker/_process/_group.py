@@ -9,11 +9,14 @@ import sys
 import threading
 import time
 from contextlib import ExitStack, suppress
+from functools import partial
 from multiprocessing import spawn
 from subprocess import DEVNULL, Popen, TimeoutExpired
 from typing import Any
 
+from .._runtime._failures import Fail, new_thread
 from ._channel import Channel, SharedFlag
+from ._logs import serve_logs
 
 # The monitor is a process, because a thread of the child cannot run while a handler holds the GIL.
 MONITOR = """\
@@ -25,6 +28,8 @@ import sys; sys.path[:] = sys.argv[1:]
 from {package}._child import main; main(*{descriptors})"""
 ORPHAN_TIMEOUT = 1.0
 """Seconds to wait for the other processes of a killed group."""
+LOG_TIMEOUT = 1.0
+"""Seconds to wait for a log handler that is emitting the last record of a child."""
 
 
 class ProcessGroup:
@@ -34,17 +39,18 @@ class ProcessGroup:
     threads.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, fail: Fail) -> None:
         self.killed = self._collected = False
         self._lock = threading.Lock()
         with ExitStack() as stack:
             calls, their_calls = map(stack.enter_context, socket.socketpair())
             notices, their_notices = map(stack.enter_context, socket.socketpair())
+            logs, their_logs = map(stack.enter_context, socket.socketpair())
             flag_file = stack.enter_context(SharedFlag.new_file())
             self._calls, self._notices = Channel(calls), Channel(notices)
             self.started = SharedFlag(flag_file.fileno())
             """Set by the child when it starts a call."""
-            theirs = their_calls, their_notices, flag_file
+            theirs = their_calls, their_notices, their_logs, flag_file
             descriptors = [one.fileno() for one in theirs]
             code = MONITOR.format(parent=os.getpid())
             self._monitor = stack.enter_context(
@@ -61,6 +67,10 @@ class ProcessGroup:
             )
             for one in theirs:
                 one.close()
+            log_thread = new_thread(partial(serve_logs, Channel(logs.dup())), "pgq-logs", fail)
+            log_thread.start()
+            stack.callback(log_thread.join, LOG_TIMEOUT)
+            stack.callback(_shut_down, logs)
             self._resources = stack.pop_all()
 
     @property
@@ -70,9 +80,8 @@ class ProcessGroup:
 
     def send(self, *message: object) -> None:
         """Send a message that the child reads between calls. `receive` reports an ended child."""
-        # A finalizer or a signal handler of the child may have to send a log record first.
-        with suppress(EOFError, OSError):
-            self._calls.send_reading_ahead(*message)
+        with suppress(OSError):
+            self._calls.send(*message)
 
     def notify(self, *message: object) -> None:
         """Like `send`, but the child reads the message at once."""
@@ -123,3 +132,9 @@ class ProcessGroup:
             while time.monotonic() < deadline:
                 if not os.waitpid(-self._monitor.pid, os.WNOHANG)[0]:
                     time.sleep(0.005)
+
+
+def _shut_down(end: socket.socket) -> None:
+    """Wake the thread that reads the socket, although a process may still have the other end."""
+    with suppress(OSError):
+        end.shutdown(socket.SHUT_RDWR)

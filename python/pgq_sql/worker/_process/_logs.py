@@ -9,16 +9,34 @@ in memory. The log handlers that only the parent has receive a copy of the recor
 from __future__ import annotations
 
 import inspect
-import json
+import itertools
 import logging
 import os
 import re
+import threading
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NamedTuple
+from contextlib import closing, suppress
+from functools import partial
+from typing import Any, NamedTuple, TypeAlias
 
 from .._handlers._traceback import is_library
+from .._runtime._log import escape_controls
+from ._channel import Channel
+from ._log_masks import (
+    Values,
+    apply_filters,
+    apply_masks,
+    filter_in_both,
+    filtered,
+    masked_line,
+    record_of,
+    values_of,
+)
 
-SCALARS = (str, int, float, bool, type(None))
+HandlerKey: TypeAlias = tuple[str, str]
+"""The name of a logger and the signature of one of its log handlers."""
+Lines: TypeAlias = dict[HandlerKey, list[str | None]]
+"""The text for each log handler that both processes have. None means that nothing is left to do."""
 
 
 class LoggerSettings(NamedTuple):
@@ -44,47 +62,70 @@ def log_settings() -> dict[str, LoggerSettings]:
     }
 
 
-def forward_logs(settings: Mapping[str, LoggerSettings], send: Callable[[str], None]) -> None:
+def forward_logs(settings: Mapping[str, LoggerSettings], channel: Channel) -> None:
     """Apply the parent's configuration in a child, and send each record to the parent."""
-    forwarder = _Forwarder(send)
+    forwarder = _Forwarder(channel)
     for name, one in settings.items():
         forwarder.configure(logging.getLogger(name), one)
     # With a log handler on the root, logging.info() and its siblings do not add one for stderr.
     logging.root.addHandler(logging.NullHandler())
     logging.lastResort = logging.NullHandler()
     # A log handler would miss the records of the loggers that do not propagate.
-    logging.Logger.callHandlers = lambda self, record: forwarder.handle(self, record)  # type: ignore[method-assign]
+    logging.Logger.handle = lambda self, record: forwarder.handle(self, record)  # type: ignore[method-assign]
     os.register_at_fork(after_in_child=forwarder.disconnect)
 
 
-def handle_forwarded(text: str) -> None:
-    """Do in the parent what the child has left to do for a record."""
-    values, filters, handled, has_integration = json.loads(text)
-    record = logging.makeLogRecord(values)
-    if record.args:
-        record.args = tuple(record.args)
-    logger = logging.getLogger(record.name)
-    remaining = logging.Filterer()
-    for one in logger.filters:
+def serve_logs(channel: Channel) -> None:
+    """Run in the parent the functions that a child's `_Forwarder` sends, until the child ends."""
+    with closing(channel), suppress(EOFError, OSError):
+        while True:
+            number, function, arguments = channel.receive()
+            channel.send(number, function(*arguments))
+
+
+def _filter_for_logger(name: str, child_filters: list[str], values: Values) -> Values | None:
+    shared, added = [], []
+    for one in logging.getLogger(name).filters:
         # Several filters may have one name, and those that were added at import come first.
-        if (name := _name(one)) in filters:
-            filters.remove(name)
+        if _name(one) in child_filters:
+            child_filters.remove(_name(one))
+            shared.append(one)
         else:
-            remaining.filters.append(one)
-    if (accepted := _filter(remaining, record)) is None:
-        return
-    record = accepted
-    handlers = [(one.name, handler) for one in _chain(logger) for handler in one.handlers]
+            added.append(one)
+    masked = apply_masks(shared, values)
+    return None if masked is None else apply_filters(added, masked)
+
+
+def _filter_for_handler(key: HandlerKey, values: Values) -> Values | None:
+    return apply_masks([one for handler in _handlers_with(key) for one in handler.filters], values)
+
+
+def _format_for_handler(key: HandlerKey, values: Values, line: str) -> str:
+    for handler in _handlers_with(key):
+        if handler.formatter is not None:
+            with suppress(Exception):  # the formatter requires the context of a job
+                line = masked_line(handler.formatter, values, line)
+    return line
+
+
+def _handlers_with(key: HandlerKey) -> list[logging.Handler]:
+    name, signature = key
+    return [one for one in logging.getLogger(name).handlers if _signature(one) == signature]
+
+
+def _emit(values: Values, lines: Lines, has_integration: bool) -> None:
+    record = record_of(values)
+    handlers = [(one, it) for one in _chain(logging.getLogger(record.name)) for it in one.handlers]
     if not handlers and logging.lastResort:
-        handlers = [("", logging.lastResort)]
-    for name, handler in handlers:
+        handlers = [(logging.root, logging.lastResort)]
+    for logger, handler in handlers:
         try:
-            if not (texts := handled.get(f"{name} {_signature(handler)}")):
+            formatted = lines.get((logger.name, _signature(handler)))
+            if not formatted:
                 if record.levelno >= handler.level:
                     handler.handle(record)
-            elif (line := texts.pop(0)) is not None:
-                # A remaining filter may have changed the record, for example to remove a secret.
-                _write(handler, record, handler.format(record) if remaining.filters else line)
+            elif (line := formatted.pop(0)) is not None:
+                _write(handler, record, line)
         except Exception:
             handler.handleError(record)
     if not has_integration:
@@ -94,17 +135,24 @@ def handle_forwarded(text: str) -> None:
         detached.callHandlers(record)
 
 
-class _Forwarder:
-    """Replaces `Logger.callHandlers` in a child."""
+class _ThreadState(threading.local):
+    def __init__(self) -> None:
+        self.awaits_parent = False
+        self.records: list[tuple[logging.Logger, logging.LogRecord]] = []
 
-    def __init__(self, send: Callable[[str], None]) -> None:
-        self._send = send
-        self._call_handlers = logging.Logger.callHandlers
+
+class _Forwarder:
+    """Replaces `Logger.handle` in a child."""
+
+    def __init__(self, channel: Channel) -> None:
+        self._channel: Channel | None = channel
+        self._lock = threading.Lock()
+        self._numbers = itertools.count()
+        self._thread = _ThreadState()
+        self._handle = logging.Logger.handle
         self._last_resort = logging.lastResort
-        # Error trackers such as Sentry's replace this method too.
-        self._has_integration = self._call_handlers.__module__ != "logging"
         # The log handlers that both processes have, by logger: key, log handler, `_writes_text`.
-        self._shared: dict[logging.Logger, list[tuple[str, logging.Handler, bool]]] = {}
+        self._shared: dict[logging.Logger, list[tuple[HandlerKey, logging.Handler, bool]]] = {}
 
     def configure(self, logger: logging.Logger, settings: LoggerSettings) -> None:
         """Leave on the logger only the log handlers that run entirely in this process."""
@@ -117,32 +165,88 @@ class _Forwarder:
             if match := next((one for one in unmatched if one[0] == signature), None):
                 unmatched.remove(match)
                 handler.setLevel(match[1])
-                shared.append((f"{logger.name} {signature}", handler, _writes_text(handler)))
+                key = logger.name, signature
+                shared.append((key, handler, _writes_text(handler)))
+                self._add_masks(key, handler)
         self._shared[logger] = shared
         logger.handlers = [handler for _, handler, writes_text in shared if not writes_text]
 
     def handle(self, logger: logging.Logger, record: logging.LogRecord) -> None:
-        """Pass a record to this process's log handlers, and then to the parent."""
-        handled: dict[str, list[str | None]] = {}
-        for one in _chain(logger):
-            for key, handler, writes_text in self._shared.get(one, ()):
-                text = _format(handler, record) if writes_text else None
-                handled.setdefault(key, []).append(text)
-        self._call_handlers(logger, record)
-        try:
-            filters = list(map(_name, logger.filters))
-            message = [_values(record), filters, handled, self._has_integration]
-            self._send(json.dumps(message, default=str, skipkeys=True))
-        except Exception:
-            logging.NullHandler().handleError(record)
+        """Pass a record to the filters and log handlers of both processes."""
+        thread = self._thread
+        if not logger.disabled:
+            thread.records.append((logger, record))
+        # A signal handler or a finalizer may log while its thread is using the channel.
+        while thread.records and not thread.awaits_parent:
+            self._forward(*thread.records.pop(0))
 
     def disconnect(self) -> None:
         """Log without the parent, to which a forked process has no connection."""
-        logging.Logger.callHandlers = self._call_handlers  # type: ignore[method-assign]
+        self._channel = None
+        logging.Logger.handle = self._handle  # type: ignore[method-assign]
         logging.lastResort = self._last_resort
         for logger, shared in self._shared.items():
             logger.handlers = [handler for _, handler, _ in shared]
         logging.basicConfig()
+
+    def _forward(self, logger: logging.Logger, given: logging.LogRecord) -> None:
+        if escape_controls in logger.filters:
+            escape_controls(given)  # it replaces a traceback that is unsafe to format
+        names = list(map(_name, logger.filters))
+        parent_filter = partial(self._in_parent, _filter_for_logger, logger.name, names)
+        record = filter_in_both(given, logger.filter, parent_filter)
+        if record is None:
+            return
+        lines: Lines = {}
+        for one in _chain(logger):
+            for key, handler, writes_text in self._shared.get(one, ()):
+                lines.setdefault(key, []).append(_format(handler, record) if writes_text else None)
+        logger.callHandlers(record)
+        # Error trackers such as Sentry's replace this method.
+        has_integration = logging.Logger.callHandlers.__module__ != "logging"
+        try:
+            self._in_parent(_emit, values_of(record), lines, has_integration)
+        except Exception:
+            logging.NullHandler().handleError(record)
+
+    def _add_masks(self, key: HandlerKey, handler: logging.Handler) -> None:
+        """Make the log handler also hide the text that the parent's original would."""
+        own_filter, own_format = handler.filter, handler.format
+        parent_filter = partial(self._in_parent, _filter_for_handler, key)
+
+        def filter_record(record: logging.LogRecord) -> object:
+            if self._channel is None:
+                return own_filter(record)
+            return filter_in_both(record, own_filter, parent_filter)
+
+        def format_record(record: logging.LogRecord) -> object:
+            if self._channel is None:
+                return own_format(record)
+            values = values_of(record)
+            return self._in_parent(_format_for_handler, key, values, own_format(record))
+
+        # A log handler may belong to several loggers.
+        if handler.filters:
+            vars(handler).setdefault("filter", filter_record)
+        if handler.formatter and type(handler.formatter) is not logging.Formatter:
+            vars(handler).setdefault("format", format_record)
+
+    def _in_parent(self, function: Callable[..., object], *arguments: object) -> Any:
+        """Call a function in the parent. Return its result, or None if the parent has ended."""
+        assert self._channel is not None
+        number = next(self._numbers)
+        try:
+            self._thread.awaits_parent = True
+            with self._lock, suppress(EOFError, OSError):
+                self._channel.send(number, function, arguments)
+                while True:
+                    # A signal handler's exception may have left an earlier result unread.
+                    answered, result = self._channel.receive()
+                    if answered == number:
+                        return result
+            return None
+        finally:
+            self._thread.awaits_parent = False
 
 
 def _writes_text(handler: logging.Handler) -> bool:
@@ -171,14 +275,8 @@ def _name(value: object) -> str:
     return str(getattr(value, "__qualname__", type(value).__qualname__))
 
 
-def _filter(filterer: logging.Filterer, record: logging.LogRecord) -> logging.LogRecord | None:
-    # Since Python 3.12, a filter can return another record.
-    result: object = filterer.filter(record)
-    return result if isinstance(result, logging.LogRecord) else record if result else None
-
-
 def _format(handler: logging.Handler, record: logging.LogRecord) -> str | None:
-    if record.levelno < handler.level or (accepted := _filter(handler, record)) is None:
+    if record.levelno < handler.level or (accepted := filtered(handler.filter, record)) is None:
         return None
     try:
         return handler.format(accepted)
@@ -196,19 +294,6 @@ def _write(handler: logging.Handler, record: logging.LogRecord, text: str) -> No
     finally:
         vars(handler).pop("format", None)
         handler.release()
-
-
-def _values(record: logging.LogRecord) -> dict[str, Any]:
-    """Return the record's attributes, with the exception and any other objects as text."""
-    values = {**vars(record), "exc_info": None, "message": record.getMessage()}
-    if record.exc_info and not record.exc_text:
-        values["exc_text"] = logging.Formatter().formatException(record.exc_info)
-    # structlog passes a dictionary to its formatter, and error trackers group by the template.
-    args = record.args or ()
-    is_plain = isinstance(args, tuple) and all(type(one) in SCALARS for one in args)
-    if not (is_plain and isinstance(record.msg, str | dict)):
-        values |= {"msg": values["message"], "args": None}
-    return values
 
 
 def _chain(logger: logging.Logger) -> Iterator[logging.Logger]:

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from multiprocessing import spawn
-from typing import Any, Self
+from typing import Self
 
 from ...errors import InvalidArgument, InvalidState
 from .._handlers._held_job import NO_ACK
@@ -27,13 +27,13 @@ from .._runtime._log import log
 from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
 from ._group import ProcessGroup
-from ._logs import handle_forwarded, log_settings
+from ._logs import log_settings
 from ._memory import MemoryLimit
 from ._rows import to_row
 
 CHECK_INTERVAL = 0.1
 """Seconds between checks of a child and of `job.lost`."""
-EXIT_TIMEOUT = 8.0
+EXIT_TIMEOUT = 10.0
 """Seconds that a child gets for its threads and exit handlers."""
 MAX_FAILED_STARTS = 3
 """The number of consecutive children that may die during start-up before the worker stops."""
@@ -119,7 +119,7 @@ class ProcessRunner:
         failed_starts = 0
         try:
             while not self._closed.is_set():
-                self._children.add(child := ProcessGroup())
+                self._children.add(child := ProcessGroup(self._fail))
                 try:
                     self._initialize(child)
                     failed_starts = 0
@@ -138,7 +138,7 @@ class ProcessRunner:
         child.send(self._preparation, log_settings(), self._label)
         child.send(self._load)
         while not self._closed.is_set():
-            match _receive(child):
+            match child.receive(CHECK_INTERVAL):
                 case ("ready",):
                     return
                 case "failed", error:
@@ -160,7 +160,7 @@ class ProcessRunner:
                         # Remove the slot first, so that the dispatcher claims no job for it.
                         self._ready.discard(child)
                     self._events.finished(call, settlements)
-                elif _receive(child, 0) is None:
+                elif child.receive(0) is None:
                     with suppress(queue.Empty):
                         self._wakeups.get(timeout=CHECK_INTERVAL)
         except EOFError:
@@ -171,7 +171,7 @@ class ProcessRunner:
         deadline = time.monotonic() + EXIT_TIMEOUT
         with suppress(EOFError):
             while time.monotonic() < deadline:
-                _receive(child)
+                child.receive(CHECK_INTERVAL)
         child.close(deadline - time.monotonic())
 
     def _call(self, child: ProcessGroup, call: HandlerCall) -> list[Settlement]:
@@ -183,7 +183,7 @@ class ProcessRunner:
         try:
             child.send("call", [to_row(job) for job in call.jobs], call.deadline != math.inf)
             while True:
-                match _receive(child):
+                match child.receive(CHECK_INTERVAL):
                     case "transaction", key, name, value if key in jobs:
                         setattr(jobs[key]._transaction, name, value)
                         child.notify("recorded")
@@ -217,13 +217,6 @@ class ProcessRunner:
             self._events.returned(call)
             with self._lock:
                 call.executor = None
-
-
-def _receive(child: ProcessGroup, timeout: float = CHECK_INTERVAL) -> Any:
-    match message := child.receive(timeout):
-        case "log", record:
-            handle_forwarded(record)
-    return message
 
 
 def _cannot_start(reason: str) -> InvalidState:

@@ -18,7 +18,8 @@ ExcInfo: TypeAlias = tuple[type[BaseException], BaseException, TracebackType | N
 _EXC_TEXT = "pgq_sql_exc_text"
 
 
-def _escape_controls(record: logging.LogRecord) -> bool:
+def escape_controls(record: logging.LogRecord) -> bool:
+    """The filter of the package's loggers."""
     # A formatter prints `exc_text` in place of `exc_info`, but `extra` cannot set that attribute.
     record.exc_text = vars(record).pop(_EXC_TEXT, record.exc_text)
     return escape_message(record)
@@ -26,7 +27,7 @@ def _escape_controls(record: logging.LogRecord) -> bool:
 
 # A logger does not inherit the filters of its parent.
 for _name in ("metrics", "testing", "web", "worker"):
-    logging.getLogger(f"pgq_sql.{_name}").addFilter(_escape_controls)
+    logging.getLogger(f"pgq_sql.{_name}").addFilter(escape_controls)
 
 
 def log_job(

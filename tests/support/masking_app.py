@@ -1,0 +1,125 @@
+"""A program whose log filters get a secret only in the parent of a child process.
+
+Each logger writes to a file with its name in the current directory.
+"""
+
+import html
+import logging
+import os
+import signal
+from contextvars import ContextVar
+from pathlib import Path
+
+from pgq_sql import Client, Worker
+
+SECRET = "hunter" + "2"
+secrets = set()
+request = ContextVar("request")
+
+
+def without_secrets(text):
+    for secret in secrets:
+        text = text.replace(secret, "***")
+    return text
+
+
+def mask(record):
+    record.msg, record.args = without_secrets(record.getMessage()), None
+    for name in ("exc_text", "token"):
+        if text := getattr(record, name, None):
+            setattr(record, name, without_secrets(text))
+    return True
+
+
+def add_request(record):
+    record.request = request.get(None)
+    return True
+
+
+def prefix(record):
+    record.msg = f"[{request.get(None)}] {record.msg}"
+    return True
+
+
+def escape(record):
+    record.msg = html.escape(record.msg)
+    return True
+
+
+def has_no_secret(record):
+    return without_secrets(record.getMessage()) == record.getMessage()
+
+
+def interrupt(record):
+    """In the parent, signal the child while it awaits this filter."""
+    if __name__ == "__main__" and record.msg == "first":
+        os.kill(record.process, signal.SIGUSR1)
+    return True
+
+
+class MaskingFormatter(logging.Formatter):
+    def format(self, record):
+        return without_secrets(super().format(record))
+
+
+class EmitsInChild(logging.Handler):
+    def emit(self, record):
+        with Path(record.name).open("a") as file:
+            file.write(f"{record.getMessage()}\n")
+
+
+def set_up(name, *filters, handler=None, formatter=logging.Formatter, field="message"):
+    if handler is None:
+        handler = logging.FileHandler(name)
+        handler.setFormatter(formatter(f"%(request)s %({field})s"))
+    handler.filters += [add_request, add_request, *filters]
+    logger = logging.getLogger(name)
+    logger.addHandler(handler)
+    return logger
+
+
+LOGGERS = [
+    set_up("handler filter", mask),
+    set_up("logger filter"),
+    set_up("added to the logger"),
+    set_up("added to the handler"),
+    set_up("emits in the child", mask, handler=EmitsInChild()),
+    set_up("formatter", formatter=MaskingFormatter),
+    set_up("prefix", prefix, mask),
+    set_up("rejects secrets", has_no_secret),
+    set_up("requires a context", lambda _: request.get(), lambda _: request.get(None), mask),
+]
+logging.getLogger("logger filter").addFilter(mask)
+set_up("escapes", escape, mask)
+set_up("both register", mask)
+set_up("extra", mask, field="token")
+set_up("traceback", mask)
+set_up("signal", interrupt)
+
+
+def handle(job):
+    request.set("r1")
+    for logger in LOGGERS:
+        logger.warning("key=%s", SECRET)
+        logger.warning("plain")
+    logging.getLogger("escapes").warning("a & b")
+    secrets.add("swordfish")
+    logging.getLogger("both register").warning("%s swordfish", SECRET)
+    logging.getLogger("extra").warning("called", extra={"token": SECRET})
+    try:
+        raise ValueError(f"key={SECRET}")
+    except ValueError:
+        logging.getLogger("traceback").exception("failed")
+    log = logging.getLogger("signal")
+    signal.signal(signal.SIGUSR1, lambda *_: log.warning("from the signal handler"))
+    log.warning("first")
+
+
+if __name__ == "__main__":
+    secrets.add(SECRET)
+    logging.getLogger("added to the logger").addFilter(mask)
+    logging.getLogger("added to the handler").handlers[0].addFilter(mask)
+    with Client() as client:
+        client.create_queue("q")
+        client.enqueue("q")
+        assert Worker(client, {"q": handle}, processes=1).run(until_idle=True).acked == 1
