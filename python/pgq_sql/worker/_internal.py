@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
@@ -52,7 +53,7 @@ from ._runners._loops import TaskExit, containing_exits, run_resuming, run_until
 from ._runners._waits import current_call
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
-from ._runtime._exit import event_loop, limit_exit
+from ._runtime._exit import event_loop
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
@@ -112,6 +113,5 @@ def configure(
 
 
 def exit_deadline(worker: Worker | AsyncWorker) -> float:
-    """Stop the worker if nothing has yet, and return the monotonic time at which its drain ends."""
-    worker.stop()
-    return worker._drain_ends
+    """Return the monotonic time at which the drain after a stop signal ends, or else infinity."""
+    return worker._drain_ends if worker._signalled else math.inf

@@ -61,7 +61,17 @@ def finish_later(job):
         Path("finished").touch()
     threading.Thread(target=finish, daemon=False).start()
 
-HANDLERS, LATER = {"q": leave_work}, {"q": finish_later}
+async def finish_later_in_loop(job):
+    async def finish():
+        try:
+            await asyncio.sleep(600)
+        finally:
+            await asyncio.to_thread(time.sleep, 1.5)
+            Path("finished").touch()
+    global task
+    task = asyncio.create_task(finish())
+
+HANDLERS, LATER, LATER_IN_LOOP = {"q": leave_work}, {"q": finish_later}, {"q": finish_later_in_loop}
 
 async def main():
     async with AsyncClient(os.environ["PGQ_DSN"]) as client:
@@ -129,10 +139,18 @@ def test_a_program_exits_with_its_own_status(client, conn, start, tmp_path):
         assert terminate(process, conn, tmp_path) == (7, "")
 
 
-def test_threads_may_finish_within_the_drain_timeout(client, start, tmp_path):
+@pytest.mark.parametrize("handlers", ["LATER", "LATER_IN_LOOP"])
+def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers):
     client.enqueue("q")
-    with start(*PGQ, "app:LATER", "--until-idle") as process:
+    with start(*PGQ, f"app:{handlers}", "--until-idle", "--drain-timeout=0s") as process:
         assert ending(process)[0] == 0
+    assert (tmp_path / "finished").exists()
+
+
+def test_a_command_that_fails_waits_for_threads(start, tmp_path):
+    (tmp_path / "app.py").write_text(APP + "finish_later(None)\nMISSING = {'missing': print}")
+    with start(*PGQ, "app:MISSING", "--until-idle") as process:
+        assert ending(process)[0] != 0
     assert (tmp_path / "finished").exists()
 
 
@@ -145,11 +163,11 @@ def test_a_child_runs_its_exit_handlers_despite_threads(client, start, tmp_path)
 
 
 @pytest.mark.slow
-def test_an_exit_handler_that_does_not_return_is_interrupted(client, start, tmp_path):
+def test_an_exit_handler_that_does_not_return_is_interrupted(client, conn, start, tmp_path):
     (tmp_path / "app.py").write_text(APP + "atexit.register(time.sleep, 600)")
-    client.enqueue("q", "threads")
-    with start(*PGQ, "app:HANDLERS", "--until-idle", "--drain-timeout=0s") as process:
-        assert ending(process)[0] == 0
+    client.enqueue("q", "to_thread")
+    with start(*PGQ, "app:HANDLERS", "--drain-timeout=0s") as process:
+        assert terminate(process, conn, tmp_path)[0] == 0
     assert "interrupting an exit handler" in (tmp_path / "log").read_text()
 
 

@@ -35,7 +35,7 @@ from .._input.options import (
 from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
 from .._operations.reloading import follow_supervisor, supervise
-from .._operations.running import exiting_on_failure, health_checks, run_worker
+from .._operations.running import health_checks, run_worker
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -166,29 +166,28 @@ def worker(
         ctx.reject("with --reload", "until_idle")
         if not follow_supervisor():
             raise typer.Exit(supervise(filter(None, [*references, schedules])))
-    with exiting_on_failure():
-        if host := current_host.get():
-            host.before_worker()
-        loaded, periodic = _load_worker(ctx, handlers, queue, client)
-        if processes or options_of(loaded).processes:
-            ctx.reject("with processes, which run one handler each", "concurrency")
-        else:
-            ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
-        configure_logging(log_level, is_given=ctx.is_given("log_level"))
-        # The other flags have the names of the worker's options.
-        names = {one.name for one in fields(options_of(loaded))}
-        given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}
-        if reload:
-            # Undoing an edit restores a list of schedules that was replaced a moment ago.
-            given["force_schedules"] = True
-        if schedules is not None:
-            given["schedules"] = (*periodic, *load_schedules(schedules))
-        configure(loaded, label, references, given)
-        with (
-            health_checks(loaded, health_host, health_port),
-            exporting_metrics(loaded, metrics_host, metrics_port, queue_metrics),
-        ):
-            return run_worker(loaded, until_idle)
+    if host := current_host.get():
+        host.before_worker()
+    loaded, periodic = _load_worker(ctx, handlers, queue, client)
+    if processes or options_of(loaded).processes:
+        ctx.reject("with processes, which run one handler each", "concurrency")
+    else:
+        ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
+    configure_logging(log_level, is_given=ctx.is_given("log_level"))
+    # The other flags have the names of the worker's options.
+    names = {one.name for one in fields(options_of(loaded))}
+    given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}
+    if reload:
+        # Undoing an edit restores a list of schedules that was replaced a moment ago.
+        given["force_schedules"] = True
+    if schedules is not None:
+        given["schedules"] = (*periodic, *load_schedules(schedules))
+    configure(loaded, label, references, given)
+    with (
+        health_checks(loaded, health_host, health_port),
+        exporting_metrics(loaded, metrics_host, metrics_port, queue_metrics),
+    ):
+        return run_worker(loaded, until_idle)
 
 
 @command()

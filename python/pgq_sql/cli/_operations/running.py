@@ -2,7 +2,6 @@
 
 import asyncio
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
@@ -16,7 +15,7 @@ from ...client._internal import database_of
 from ...errors import InvalidArgument
 from ...health import serve_health
 from ...worker import AsyncWorker, Report, Worker
-from ...worker._internal import client_of, event_loop, exit_deadline, limit_exit, run_resuming
+from ...worker._internal import client_of, event_loop, exit_deadline, run_resuming
 from .._command import Result
 from .._connection import grant_hint
 from .._input.handlers import reporting_exits
@@ -36,16 +35,6 @@ def health_checks(worker: Worker | AsyncWorker, host: str, port: int | None) -> 
             except OSError as error:
                 fail(f"cannot serve health checks on {host} port {port}: {error.strerror}", FAILED)
         yield
-
-
-@contextmanager
-def exiting_on_failure() -> Iterator[None]:
-    """If the block fails, do not let threads that the application has started delay the exit."""
-    try:
-        yield
-    except BaseException:
-        limit_exit(time.monotonic())
-        raise
 
 
 def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
@@ -68,7 +57,6 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
             factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
             with event_loop(partial(exit_deadline, worker), factory) as runner:
                 report = run_resuming(runner, _run_async(worker, client, until_idle))
-    limit_exit(exit_deadline(worker))
     return Result(report, ", ".join(f"{name} {count}" for name, count in to_json(report).items()))
 
 

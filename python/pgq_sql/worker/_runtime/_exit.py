@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import atexit
+import math
 import multiprocessing
 import os
 import signal
@@ -100,17 +101,17 @@ def detach_executor(loop: asyncio.AbstractEventLoop) -> None:
 
 @contextmanager
 def event_loop(
-    deadline: Callable[[], float] = time.monotonic,
-    factory: Callable[[], asyncio.AbstractEventLoop] | None = None,
+    deadline: Callable[[], float], factory: Callable[[], asyncio.AbstractEventLoop] | None = None
 ) -> Iterator[asyncio.Runner]:
-    """Like `asyncio.Runner`, but wait for the remaining tasks only until `deadline()`."""
+    """Like `asyncio.Runner`, but wait for the remaining tasks only until a finite `deadline()`."""
     runner = asyncio.Runner(loop_factory=factory)
     loop = runner.get_loop()
     try:
         yield runner
     finally:
-        detach_executor(loop)
-        loop.call_later(max(deadline() - time.monotonic(), MIN_WAIT), loop.stop)
+        if deadline() != math.inf:
+            detach_executor(loop)
+            loop.call_later(max(deadline() - time.monotonic(), MIN_WAIT), loop.stop)
         try:
             runner.close()
         except RuntimeError:  # the loop has stopped before the tasks
