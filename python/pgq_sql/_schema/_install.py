@@ -40,6 +40,8 @@ Run = Callable[[str], Any]
 class InstallError(PgqError):
     """The migration is not possible; the hint says what to do."""
 
+    __module__ = "pgq_sql.alembic"
+
 
 class UnknownRelease(InstallError):
     """The package has no such release."""

@@ -55,9 +55,13 @@ CLOSE_TIMEOUT = 5.0
 class Runaway(AssertionError):
     """The queues never became empty, probably because a handler keeps enqueuing or snoozing."""
 
+    __module__ = "pgq_sql.testing"
+
 
 class Stalled(AssertionError):
     """A wait without a timeout cannot end, because the drain cannot run the awaited job."""
+
+    __module__ = "pgq_sql.testing"
 
 
 @dataclass(frozen=True, slots=True)

@@ -83,6 +83,8 @@ NO_RELEASE, RELEASE_SENT, RELEASED = Release
 class JobWaiting(BaseException):
     """Ends a handler whose job `wait_for` or `sleep` has released. Do not catch or raise it."""
 
+    __module__ = "pgq_sql"
+
 
 def is_wait(error: BaseException | None) -> bool:
     """Return whether an exception is JobWaiting, or a group that contains nothing else."""

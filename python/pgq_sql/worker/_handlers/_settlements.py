@@ -36,6 +36,8 @@ NOT_COMMITTED = "the handler's ack was not committed"
 class Retry(Exception):
     """Raise in a handler to retry the job after `delay`, or after its backoff by default."""
 
+    __module__ = "pgq_sql"
+
     def __init__(self, delay: timedelta | None = None, reason: str = "retry") -> None:
         super().__init__(reason)
         self.delay = None if delay is None else checked_delay(delay)
@@ -44,12 +46,16 @@ class Retry(Exception):
 class DeadLetter(Exception):
     """Raise in a handler to dead-letter the job without further attempts."""
 
+    __module__ = "pgq_sql"
+
     def __init__(self, reason: str = "failed") -> None:
         super().__init__(reason)
 
 
 class Snooze(Exception):
     """Raise in a handler to run the job again after `delay` without using an attempt."""
+
+    __module__ = "pgq_sql"
 
     def __init__(self, delay: timedelta) -> None:
         super().__init__(f"snoozed for {delay}")
@@ -63,6 +69,8 @@ class PauseGroup(Snooze):
     that it has claimed but not started. A longer pause is not shortened. A job without a group is
     snoozed for that time. Requires schema release 0003.
     """
+
+    __module__ = "pgq_sql"
 
     def __init__(self, duration: timedelta | None = None, *, until: datetime | None = None) -> None:
         pause = _checked_pause(duration, until)
@@ -96,6 +104,8 @@ class UnknownTask(Snooze):
 
 class AbandonLease(Exception):
     """Raise in a handler to leave the job unsettled until its lease expires, as after a crash."""
+
+    __module__ = "pgq_sql"
 
 
 @dataclass(slots=True, eq=False)

@@ -80,6 +80,8 @@ def _log_exit(error: BaseException) -> None:
 class TaskExit(BaseException):
     """Replaces the SystemExit or KeyboardInterrupt of an asyncio task that a handler created."""
 
+    __module__ = "pgq_sql.worker"
+
 
 class _Contained(Coroutine[Any, Any, Any]):
     """A coroutine that raises `TaskExit` instead of ending the loop.

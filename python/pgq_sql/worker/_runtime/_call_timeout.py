@@ -19,6 +19,8 @@ from ._watchdog import Watchdog
 class NoResponse(psycopg.OperationalError):
     """The worker aborted a connection while waiting for the database to respond."""
 
+    __module__ = "pgq_sql.worker"
+
 
 class Call:
     """A database call in progress and its deadline."""
