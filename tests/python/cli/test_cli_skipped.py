@@ -79,9 +79,10 @@ def test_redrive_names_skipped_jobs_in_every_form(database, client, monkeypatch)
     named = f"3 jobs (parent ended): {' '.join(map(str, ids))}\n"
     for selection in ("-q q", "-q q -n 6", "-q q --json", "--error-has time"):
         others = [kill(client) for _ in range(3)]
+        fails = not selection.startswith("-q")
         for flags, verb in (["--dry-run"], "would skip"), ([], "skipped"):
-            result = pgq(database, "redrive", *selection.split(), *flags, fails=True)
-            assert (result.code, result.err) == (1, f"pgq: {verb} {named}")
+            result = pgq(database, "redrive", *selection.split(), *flags, fails=fails)
+            assert (result.code, result.err) == (int(fails), f"pgq: {verb} {named}")
         assert [job.job_id for job in client.list_jobs(state="ready")] == others
         client.change_jobs("cancel", {"ids": others})
     for flags in ["--dry-run"], []:
@@ -96,7 +97,7 @@ def test_skipped_jobs_on_earlier_releases(empty_database, release):
     with Client(empty_database) as client:
         client.create_queue("q", max_attempts=1)
         (orphan,) = orphans(client, 1)
-    assert f"(parent ended): {orphan}" in pgq(empty_database, "redrive", "-q", "q", fails=True).err
+    assert f"(parent ended): {orphan}" in pgq(empty_database, "redrive", "-q", "q").err
 
 
 def test_locked_jobs_and_claimed_letters_are_named(database, client):
@@ -116,6 +117,32 @@ def test_locked_jobs_and_claimed_letters_are_named(database, client):
     result = pgq(database, "redrive", "--letters", "dlq", "--json", fails=True)
     assert len(json.loads(result.out)) == 1
     assert result.err == f"pgq: skipped 1 job (running): {letter.job_id}\n"
+
+
+def test_a_locked_job_beside_an_orphan_fails_the_redrive(database, client):
+    (orphan,), locked = orphans(client, 1), kill(client)
+    with psycopg.connect(database) as other:
+        other.execute("select pgq_sql.discard_dead(array[%s::bigint])", [locked])
+        result = pgq(database, "redrive", "-q", "q", fails=True)
+    assert result.code == 1
+    assert f"(parent ended): {orphan}\n" in result.err
+    assert f"(locked by another transaction): {locked}\n" in result.err
+
+
+def test_jobs_that_no_repeat_can_change_are_named_without_failing(database, client):
+    dropped = kill(client)
+    client.drop_queue("q")
+    client.create_queue("q", max_attempts=1)
+    for command in ("redrive -q q", "discard -q q --yes"):
+        result = pgq(database, *command.split())
+        assert result.err.startswith(f"pgq: skipped 1 job (queue dropped): {dropped}\n")
+    client.create_queue("dlq")
+    client.alter_queue("q", dead_letter_queue="dlq")
+    kill(client)
+    (letter,) = client.list_jobs(queue="dlq")
+    client.suspend(letter.job_id)
+    result = pgq(database, "redrive", "--letters", "dlq")
+    assert result.err.startswith(f"pgq: skipped 1 job (suspended): {letter.job_id}\n")
 
 
 def test_a_confirmation_covers_only_the_jobs_that_it_counted(database, client, monkeypatch):

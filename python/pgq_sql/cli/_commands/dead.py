@@ -50,7 +50,7 @@ def redrive(
     n: Limit = None,
     dry_run: DryRun = False,
 ) -> Result:
-    """Requeue dead jobs and reset their attempts. Exit with 1 if any is skipped."""
+    """Requeue dead jobs and reset their attempts."""
     check_selection(
         {"ids": dead_ids, "--letters": letters, A_FILTER: job_filter}, {"-n": n is not None}
     )
@@ -66,12 +66,14 @@ def redrive(
         outcomes = skipped.predict_redrive(client, dead_ids or [])
         left = {job_id: why for job_id, why in outcomes.items() if why == skipped.PARENT_ENDED}
         results = [] if left else client.redrive(dead_ids, dry_run=dry_run)
+        failed = bool(left)
     else:
         results, left = _redrive_queue(ctx, queue, n, dry_run)
+        failed = skipped.repeat_may_help(left)
     skipped.report_skipped(left, dry_run=dry_run)
     rows = ((item.job_id, ("would be " if dry_run else "") + item.outcome) for item in results)
     if_empty = "no job redriven" if left else "no dead jobs"
-    return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=bool(left))
+    return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=failed)
 
 
 def _redrive_queue(
@@ -87,7 +89,7 @@ def _redrive_queue(
         results = _in_batches(ctx, "redriven", len(selected), step, counts_skipped=True)
     others = set(selected) - {item.job_id for item in results}
     missing = len(selected) - len(results)
-    return results, skipped.left_dead(client, "redrive", others, missing)
+    return results, skipped.left_dead(client, "redrive", queue, others, missing)
 
 
 def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:
@@ -108,7 +110,8 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
         elsewhere = (one for one in counts if one.dead_letter_queue != letters)
         note_dead_letters(elsewhere, letters, REPLAY_HINT)
     if_empty = "no dead letter replayed" if left else "no dead letters"
-    return Result(results, Table(names, rows, if_empty=if_empty), failed=bool(left))
+    table = Table(names, rows, if_empty=if_empty)
+    return Result(results, table, failed=skipped.repeat_may_help(left))
 
 
 @command("admin")
@@ -121,7 +124,7 @@ def discard(
     yes: Yes = False,
     dry_run: DryRun = False,
 ) -> Result:
-    """Permanently delete dead jobs. Exit with 1 if any is skipped."""
+    """Permanently delete dead jobs."""
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
@@ -137,11 +140,11 @@ def discard(
     selected = [] if queue is None else skipped.oldest_dead(ctx.client, queue, n)
     count = ctx.client.discard_dead(dead_ids or None, queue=queue, n=n)
     left = {}
-    if count < len(selected):
-        left = skipped.left_dead(ctx.client, "discard", selected, len(selected) - count)
+    if queue is not None and count < len(selected):
+        left = skipped.left_dead(ctx.client, "discard", queue, selected, len(selected) - count)
     skipped.report_skipped(left)
     text = f"{pluralize(count, 'dead job')} discarded"
-    return Result({"discarded": count}, text, failed=bool(left))
+    return Result({"discarded": count}, text, failed=skipped.repeat_may_help(left))
 
 
 def _count_ready(client: Client, queue: str, n: int | None) -> int:

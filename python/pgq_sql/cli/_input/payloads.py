@@ -72,10 +72,9 @@ def read_lines(file: str, limit: Limit) -> dict[str, Raw]:
     for number, line in numbered_lines(file, limit):
         location = f"line {number}"
         if not payloads and _is_export_header(line):
-            raise typer.BadParameter(
-                "the input is an export, whose lines are not payloads. "
-                f"Load it with: pgq import {shlex.quote(file)}",
-                param_hint="--many",
+            warn(
+                "the input is an export, and each of its lines becomes a payload. "
+                f"To restore its jobs instead, use: pgq import {shlex.quote(file)}"
             )
         try:
             payloads[location] = _parse(line, location)

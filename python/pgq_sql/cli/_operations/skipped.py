@@ -14,6 +14,7 @@ LOCKED = "locked by another transaction"
 PARENT_ENDED = "parent ended"
 QUEUE_DROPPED = "queue dropped"
 
+_LASTING = frozenset({PARENT_ENDED, QUEUE_DROPPED, "suspended"})
 _NOT_READY: tuple[State, ...] = ("running", "scheduled", "waiting", "suspended")
 _LETTER = {"schema": "pgq_sql.dead-letter.v1"}
 
@@ -28,6 +29,14 @@ def report_skipped(reasons: Mapping[int, str], *, dry_run: bool = False) -> None
         print_note(f"pgq: {verb} {pluralize(len(ids), 'job')} ({reason}): {' '.join(ids)}")
 
 
+def repeat_may_help(reasons: Mapping[int, str]) -> bool:
+    """Return whether a later run of the same command may change one of the skipped jobs.
+
+    Only then does a command on a whole queue fail. Otherwise one job would fail every run.
+    """
+    return not _LASTING.issuperset(reasons.values())
+
+
 def oldest_dead(client: Client, queue: str, n: int | None) -> list[int]:
     """Return the ids of a queue's oldest `n` dead jobs, or of all."""
     query = (
@@ -38,7 +47,7 @@ def oldest_dead(client: Client, queue: str, n: int | None) -> list[int]:
 
 
 def left_dead(
-    client: Client, action: JobAction, ids: Collection[int], missing: int
+    client: Client, action: JobAction, queue: str, ids: Collection[int], missing: int
 ) -> dict[int, str]:
     """Return why each of these jobs is still dead after an action on their whole queue.
 
@@ -47,8 +56,19 @@ def left_dead(
     """
     obstacles = {QUEUE_DROPPED, PARENT_ENDED} if action == "redrive" else {QUEUE_DROPPED}
     outcomes = predict_redrive(client, ids)
+    # That outcome hides a dropped queue if the parent has ended too, and always on release 0001.
+    if others := {job_id for job_id, why in outcomes.items() if why not in obstacles}:
+        outcomes |= dict.fromkeys(others & _died_before_creation(client, queue), QUEUE_DROPPED)
     reasons = {job_id: why for job_id, why in outcomes.items() if why in obstacles}
     return dict.fromkeys(outcomes, LOCKED) | reasons if missing > len(reasons) else reasons
+
+
+def _died_before_creation(client: Client, queue: str) -> set[int]:
+    query = (
+        "select d.job_id from {schema}.dead_jobs d join {schema}.queues q using (queue)"
+        " where queue = %(queue)s and d.dead_at < q.created_at"
+    )
+    return {row[0] for row in database_of(client).query(query, queue=queue)}
 
 
 def predict_redrive(client: Client, ids: Collection[int]) -> dict[int, str]:
