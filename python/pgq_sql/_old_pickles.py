@@ -1,0 +1,52 @@
+"""Loads pickles from earlier packages, which name the private module that a public class was in."""
+
+import sys
+from dataclasses import fields
+from functools import cache, partial
+from importlib import import_module
+from types import ModuleType
+from typing import Any
+
+_MOVED = {
+    # Package 0.1
+    "pgq_sql._consumers": ("BatchConsumer", "Consumer"),
+    "pgq_sql._schedules": ("Schedule",),
+    "pgq_sql._settlements": ("DeadLetter",),
+    # Package 0.2
+    "pgq_sql.worker._consumers": ("BatchConsumer", "Consumer"),
+    "pgq_sql.worker._schedules": ("Schedule",),
+    "pgq_sql.worker._settlements": ("AbandonLease", "DeadLetter"),
+}
+"""The former modules, and their public classes whose instances could be pickled and loaded."""
+
+_LAST_SCHEDULE_FIELDS = {
+    "pgq_sql._schedules": ("options",),
+    "pgq_sql.worker._schedules": ("keep_done", "max_run_time", "options"),
+}
+"""A pickled Schedule is a list of values. The fields before these have kept their positions."""
+
+
+def register(package: str) -> None:
+    """Make the former modules of a package importable, without importing the worker yet."""
+    for name in _MOVED:
+        if name.rpartition(".")[0] == package:
+            module = sys.modules[name] = ModuleType(name)
+            vars(module)["__getattr__"] = partial(_find_class, name)
+
+
+@cache
+def _find_class(module: str, name: str) -> Any:
+    if name not in _MOVED[module]:
+        raise AttributeError(f"module {module!r} has no attribute {name!r}")
+    current = getattr(import_module("pgq_sql.worker"), name)
+    if name != "Schedule":
+        return current
+    last = _LAST_SCHEDULE_FIELDS[module]
+
+    def set_state(self: Any, values: list[object]) -> None:
+        first = [field.name for field in fields(current)][: len(values) - len(last)]
+        object.__setattr__(self, "__class__", current)
+        current.__init__(self, **dict(zip([*first, *last], values, strict=True)))
+
+    # pickle creates the instance before it reads the values, so it starts as a subclass.
+    return type(name, (current,), {"__slots__": (), "__setstate__": set_state})
