@@ -1,4 +1,4 @@
-"""A monitor reads the first line of a stored error, and counts the worker's records of dead jobs."""
+"""A monitor reads the first line of a stored error, and counts the records of dead jobs."""
 
 import logging
 
