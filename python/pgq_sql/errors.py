@@ -1,4 +1,4 @@
-"""Exceptions: one for each SQLSTATE that the queue's functions raise, and those of `wait`."""
+"""Exceptions for the SQLSTATEs of the queue's functions and for `wait`, and warnings."""
 
 from __future__ import annotations
 
@@ -153,6 +153,18 @@ class WaitTimeout(PgqError, TimeoutError):
 
 class SignalTimeout(PgqError, TimeoutError):
     """`job.wait_for` received no signal in time. If it is not caught, the job is dead-lettered."""
+
+
+class ValueChangedWarning(InvalidArgument, UserWarning):
+    """A task's argument or result is stored, but will arrive changed."""
+
+
+class UncommittedJobsWarning(InvalidState, UserWarning):
+    """A test helper may miss jobs, because another transaction has not committed them."""
+
+
+class MethodTaskWarning(PgqError, TypeError, UserWarning):
+    """A task is a method, but a job does not store its instance or class."""
 
 
 _BY_SQLSTATE = {

@@ -24,11 +24,15 @@ except ModuleNotFoundError as error:
 
 from . import _unset
 from ._comparison import Comparison
+from ._dumps import dump_alike
+from ._equality import contains, without_records
 from ._plain import EXACT_FLOAT, NotPlain, copier
 
 CONFIG = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
 
 _UNSET_KEY = to_json(_unset.KEY)
+_CHANGED = "conversion to JSON and back changes the value"
+_CHANGED_BY_CLIENT = "the client's dumps or loads changes the value"
 _HINT = (
     "Annotate it with its exact type, and give the classes of a union a Literal field that"
     " distinguishes them. Secret types cannot be stored."
@@ -73,11 +77,7 @@ class Field:
         first: Exception | None = None
         for omit in _unset.Omit:
             try:
-                (encoded,) = self._adapter.dump_python(
-                    [value], mode="json", by_alias=True, round_trip=True, warnings=False
-                )
-                if isinstance(encoded, dict | list):
-                    _unset.record(value, encoded, omit)
+                encoded = self._recorded(value, omit)
                 self._require_same(valid, self.decode(as_stored(encoded)))
             except Exception as error:  # the application's validators may raise anything
                 first = first or error
@@ -90,6 +90,40 @@ class Field:
         if is_dict:
             raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
         raise self._rejection(first) from first.__cause__
+
+    def encode_changed(self, value: object, error: InvalidArgument) -> object:
+        """Return the JSON value for a value that `encode` has rejected with `error`.
+
+        Raises that error again unless the value arrives with the same dump.
+        """
+        with suppress(Exception):  # the application's validators may raise anything
+            valid = self.validate(value)
+            if self._arrives_alike(valid, complete := self._dump(value)):
+                recorded = (self._recorded(value, omit) for omit in _unset.Omit)
+                return next((one for one in recorded if self._arrives_alike(valid, one)), complete)
+        raise error
+
+    def summary(self, error: InvalidArgument) -> str:
+        """Return the message of an error without its path, whose keys are part of the value."""
+        reason = str(error).rpartition(": ")[2]
+        # The message of an application's validator may contain the value.
+        is_ours = error.hint == _HINT or reason == _CHANGED_BY_CLIENT
+        return f"{self.label}: {reason if is_ours else _CHANGED}"
+
+    def completed(self, data: object) -> object:
+        """Return a JSON value with all fields of its models, and no lists of unset fields."""
+        found = self._with_models(data)
+        return without_records(data) if found is None else found[1]
+
+    def same(self, left: object, right: object) -> bool:
+        """Return whether two JSON values are equal, or stand for equal models."""
+        if without_records(left) == without_records(right):
+            return True
+        if (one := self._with_models(left)) and (other := self._with_models(right)):
+            with suppress(Exception):  # an array's == has no truth value
+                # Equal sets may have different orders, and equal dumps different private values.
+                return bool(one[1] == other[1] or one[0] == other[0])
+        return False
 
     def decode(self, value: object) -> Any:
         """Return the Python value for a JSON value."""
@@ -115,9 +149,35 @@ class Field:
             try:
                 self._require_same(self.decode(encoded), self.decode(loaded))
             except InvalidArgument:
-                raise InvalidArgument(
-                    f"{self.label}: the client's dumps or loads changes the value"
-                ) from None
+                raise InvalidArgument(f"{self.label}: {_CHANGED_BY_CLIENT}") from None
+
+    def _dump(self, value: object) -> object:
+        return self._adapter.dump_python(
+            [value], mode="json", by_alias=True, round_trip=True, warnings=False
+        )[0]
+
+    def _recorded(self, value: object, omit: _unset.Omit) -> object:
+        """Return the JSON value, with a record of the fields that are not set."""
+        encoded = self._dump(value)
+        if isinstance(encoded, dict | list):
+            _unset.record(value, encoded, omit)
+        return encoded
+
+    def _arrives_alike(self, valid: object, encoded: object) -> bool:
+        with suppress(Exception):
+            arrived = self._adapter.validate_json(to_json([encoded]))[0]
+            _unset.restore(arrived, encoded)
+            return dump_alike(self._adapter, valid, arrived)
+        return False
+
+    def _with_models(self, data: object) -> tuple[object, object] | None:
+        """Return the decoded value and its dump, if it holds models and has lost none of `data`."""
+        with suppress(Exception):
+            value = self.decode(data)
+            if _unset.holds_model(value, data):
+                complete = self._dump(value)
+                return (value, complete) if contains(complete, without_records(data)) else None
+        return None
 
     def _require_same(self, sent: object, arrived: object) -> None:
         comparison = self._comparison(self._adapter.core_schema)

@@ -1,8 +1,8 @@
 """Keeps track of which fields of a pydantic model were set, as `exclude_unset` requires.
 
-A field that is not set is either omitted from the model's JSON object, or is stored and listed
-under `KEY`. Only a model that ignores unknown keys gets that list, so that workers and callers of
-package 0.2 can read it.
+A field that is not set is stored and listed under `KEY` in the model's JSON object, where workers
+of package 0.3 look for the list. A model that is in a set or does not ignore unknown keys cannot
+have the list, so its unset fields are omitted instead.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ _EMPTY_FACTORIES = (list, dict, set, frozenset, tuple)
 class Omit(Enum):
     """Which unset fields to omit. The encoder uses the first choice that restores the value.
 
-    Defaults other than None are stored if possible, because they may differ in the worker. The
+    All fields are stored if possible, because defaults may differ in the worker. The
     other choices serve unions and validators whose outcome depends on the keys that are present.
     """
 
-    NONES = auto()
     NOTHING = auto()
+    NONES = auto()
     DEFAULTS = auto()
     DEFAULTS_AND_LIST = auto()
     """Also omit the list under `KEY`, for a validator that rejects unknown keys."""
@@ -60,6 +60,11 @@ def restore(value: object, data: object) -> None:
         names = stored.get(KEY)
         if isinstance(names, list) and not in_set and _ignores_unknown_keys(model):
             model.__pydantic_fields_set__.difference_update(map(str, names))
+
+
+def holds_model(value: object, data: object) -> bool:
+    """Return whether `data` has the JSON object of a model in `value`."""
+    return any(_models(value, data))
 
 
 def can_omit(model: BaseModel, name: str) -> bool:

@@ -47,6 +47,14 @@ class Clients:
             partial(round_trip, one.dumps, one.loads) for one in databases if one.dumps or one.loads
         ]
 
+    def can_store(self, value: object) -> bool:
+        """Return whether the encoder of any client turns the value into valid jsonb."""
+        for client in self._given:
+            with suppress(Exception):
+                round_trip(database_of(client).dumps, None, value)
+                return True
+        return False
+
     def joined(self, client: C) -> C:
         """Return a client whose calls run on the registry's default connection, if it has one."""
         return client if self.current is None else joining(client, self.current)

@@ -1,7 +1,7 @@
 """Converts a function's arguments and result to and from JSON, by their annotations.
 
-Encoding decodes the value again, in the form in which jsonb returns it. So a worker accepts every
-payload that a producer with the same annotations has accepted.
+Encoding decodes the value again, in the form in which jsonb returns it. A value that arrives
+changed causes a warning if its dump stays the same, and an error otherwise.
 """
 
 from __future__ import annotations
@@ -12,9 +12,10 @@ from typing import Any
 
 from .._db._json import Unstorable
 from .._values._field import Field
-from ..errors import InvalidArgument, InvalidJson
+from .._warnings import Location, warn
+from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
 from ._clients import Clients
-from ._definition import annotations_of, signature
+from ._definition import annotations_of, location_of, signature
 
 
 class Codec:
@@ -27,6 +28,7 @@ class Codec:
         hint_for: Callable[[object], str | None] = lambda _: None,
     ) -> None:
         self._hint_for = hint_for
+        self._location = location_of(function)
         self._label = label = f"task {name}"
         self._signature = signature(function)
         parameters = self._signature.parameters.values()
@@ -49,25 +51,22 @@ class Codec:
         """Return the payload of a call that one of `clients` will enqueue."""
         payload = {}
         for key, one in self._bind(args, kwargs).items():
+            field = self._fields[key]
             try:
-                payload[key] = self._fields[key].encode(one)
+                payload[key] = encoded = field.encode(one)
+                if clients.custom_round_trips:
+                    _check_clients(field, encoded, clients, key)
             except InvalidArgument as error:
-                if hint := self._hint_for(one):
-                    raise type(error)(str(error), hint=hint) from error.__cause__
-                raise
-        for round_trip in clients.custom_round_trips:
-            for key, one in payload.items():
-                field = self._fields[key]
                 try:
-                    loaded: Any = round_trip({key: one})
-                    loaded = loaded[key]
-                except Exception as error:
-                    raise _refused_by_client(field, error) from error
-                field.check_loaded(one, loaded)
+                    payload[key] = _encode_changed(field, one, error, clients)
+                except InvalidArgument as final:
+                    if hint := self._hint_for(one):
+                        raise type(final)(str(final), hint=hint) from final.__cause__
+                    raise
         return payload
 
     def encode_result(self, value: object, clients: Clients) -> object:
-        """Return the JSON value for a result, or `Unstorable` if the result would arrive changed.
+        """Return the JSON value for a result, or `Unstorable` if it must not be stored.
 
         Raises InvalidArgument if the value does not match the return annotation.
         """
@@ -78,14 +77,12 @@ class Codec:
         valid = field.validate(value)
         try:
             encoded = field.encode_valid(value, valid)
-            for round_trip in clients.custom_round_trips:
-                try:
-                    loaded = round_trip(encoded)
-                except Exception as error:
-                    raise _refused_by_client(field, error) from error
-                field.check_loaded(encoded, loaded)
+            _check_clients(field, encoded, clients)
         except InvalidArgument as error:
-            return Unstorable(str(error))
+            try:
+                return _encode_changed(field, value, error, clients, self._location)
+            except InvalidArgument as final:  # also the warning, if a filter raises it
+                return Unstorable(str(final))
         return encoded
 
     def decode(self, payload: object) -> dict[str, object]:
@@ -93,6 +90,21 @@ class Codec:
         if not isinstance(payload, Mapping):
             raise InvalidArgument(f"{self._label}: the payload must be a JSON object")
         return {key: self._fields[key].decode(one) for key, one in self._bind((), payload).items()}
+
+    def completed(self, payload: Mapping[str, object]) -> dict[str, object]:
+        """Return a payload with all fields of its models, whether or not they were set."""
+        return {
+            key: self._fields[key].completed(one) if key in self._fields else one
+            for key, one in payload.items()
+        }
+
+    def same_call(self, payload: Mapping[str, object], other: object) -> bool:
+        """Return whether two payloads have equal arguments."""
+        return (
+            isinstance(other, Mapping)
+            and payload.keys() == other.keys() <= self._fields.keys()
+            and all(self._fields[key].same(one, other[key]) for key, one in payload.items())
+        )
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Mapping[str, object]:
         """Return the given arguments by name, in the order of the parameters."""
@@ -107,5 +119,33 @@ class Codec:
             raise InvalidArgument(f"{self._label}: {error}") from None
 
 
-def _refused_by_client(field: Field, error: Exception) -> InvalidJson:
-    return InvalidJson(f"{field.label}: the client's dumps or loads raised {type(error).__name__}")
+def _check_clients(field: Field, encoded: object, clients: Clients, key: str | None = None) -> None:
+    """Raise if a client's own `dumps` and `loads` change a result, or the argument `key`."""
+    for round_trip in clients.custom_round_trips:
+        try:
+            loaded: Any = round_trip(encoded if key is None else {key: encoded})
+            loaded = loaded if key is None else loaded[key]
+        except Exception as error:
+            raise InvalidJson(
+                f"{field.label}: the client's dumps or loads raised {type(error).__name__}"
+            ) from error
+        field.check_loaded(encoded, loaded)
+
+
+def _encode_changed(
+    field: Field,
+    value: object,
+    error: InvalidArgument,
+    clients: Clients,
+    location: Location | None = None,
+) -> object:
+    """Return the JSON value and warn of the change that `error` describes, or else raise it."""
+    encoded = field.encode_changed(value, error)
+    if not clients.can_store({"value": encoded}):
+        raise error
+    try:
+        warn(ValueChangedWarning(field.summary(error)), location)
+    except ValueChangedWarning:
+        # A filter has turned the warning into an error, which can show the path of the change.
+        raise ValueChangedWarning(str(error), hint=error.hint) from error.__cause__
+    return encoded

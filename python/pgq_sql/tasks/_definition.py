@@ -8,6 +8,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, get_type_hints
 
+from .._warnings import Location, warn
+from ..errors import MethodTaskWarning
+
 _RECEIVERS = ("self", "cls")
 
 
@@ -34,7 +37,7 @@ def annotations_of(name: str, function: Callable[..., object]) -> dict[str, Any]
 def check(name: str, function: Callable[..., object]) -> None:
     """Raise TypeError unless a worker can call the function with keyword arguments."""
     if isinstance(function, classmethod):
-        raise method_error(name)
+        raise TypeError(_is_method(name))
     code = _underlying(function)
     if inspect.isgeneratorfunction(code) or inspect.isasyncgenfunction(code):
         raise TypeError(f"task {name} must not be a generator")
@@ -44,7 +47,7 @@ def check(name: str, function: Callable[..., object]) -> None:
     # An annotated `self` is an ordinary argument, such as a model.
     first = _first_parameter_in_class(function)
     if first and first.name in _RECEIVERS and first.annotation is first.empty:
-        raise method_error(name)
+        warn_of_method(name)
 
 
 def may_expect(function: Callable[..., object], instance: object) -> bool:
@@ -55,9 +58,21 @@ def may_expect(function: Callable[..., object], instance: object) -> bool:
     return first is not None and (first.name in _RECEIVERS or first.annotation is first.empty)
 
 
-def method_error(name: str) -> TypeError:
-    """Return the error for a method that is used as a task."""
-    return TypeError(
+def warn_of_method(name: str) -> None:
+    """Warn that a task gets no instance. A caller may still pass a value for its parameter."""
+    warn(MethodTaskWarning(_is_method(name)))
+
+
+def location_of(function: Callable[..., object]) -> Location | None:
+    """Return the first line of a function's definition, if it has one."""
+    inner = inspect.unwrap(_underlying(function))
+    if (code := getattr(inner, "__code__", None)) is None:
+        return None
+    return Location(code.co_filename, code.co_firstlineno, getattr(inner, "__globals__", {}))
+
+
+def _is_method(name: str) -> str:
+    return (
         f"task {name} is a method, but a job cannot store its instance or class."
         " Use a function or a static method, or register a bound method:"
         " tasks.task()(instance.method)"

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
 from inspect import unwrap
+from types import MethodType
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
+from weakref import WeakKeyDictionary
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
@@ -26,6 +28,9 @@ from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, wi
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+
+_defined: WeakKeyDictionary[Task[..., Any, Any], None] = WeakKeyDictionary()
+"""The tasks of all registries, for the test helpers."""
 
 
 class Registry(Protocol):
@@ -161,6 +166,7 @@ class Task(Generic[P, R, T]):
         self._commits_alone = False
         # Annotations may refer to classes that are defined after the function.
         self._codec = cache(partial(Codec, name, function, registry._argument_hint))
+        _defined[self] = None
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         return self._consumer.handler(*args, **kwargs)
@@ -168,9 +174,11 @@ class Task(Generic[P, R, T]):
     if not TYPE_CHECKING:
 
         def __get__(self, instance, owner=None):
-            # The first argument of a call would take the place of the instance.
+            if instance is not None and instance is owner:
+                return MethodType(self, instance)  # for classmethod, before Python 3.13
+            # The first argument of a call takes the place of the instance.
             if _definition.may_expect(self._consumer.handler, instance):
-                raise _definition.method_error(self.name)
+                _definition.warn_of_method(self.name)
             return self
 
     def __repr__(self) -> str:
@@ -216,7 +224,11 @@ class Task(Generic[P, R, T]):
         return Call(self, self._codec().encode(args, kwargs, self._registry._clients))
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
-        """Add a job that calls the function. Raises InvalidArgument for a wrong argument."""
+        """Add a job that calls the function.
+
+        Raises InvalidArgument for a wrong argument, and issues `ValueChangedWarning` for one that
+        will arrive changed.
+        """
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         try:
             client = self._producer(self._registry._clients.sync)
@@ -286,6 +298,16 @@ class Task(Generic[P, R, T]):
             if any(job.get(key) is not None for job in jobs):
                 shared[plural] = [job.get(key) for job in jobs]
         return {**with_items(shared, jobs), "payloads": payloads}
+
+
+def codecs_of(name: str) -> list[Codec]:
+    """Return the codec of each typed task of this process that has the name."""
+    codecs = []
+    for reference in _defined.keyrefs():  # a copy, because another thread may define a task
+        if (task := reference()) is not None and task.name == name:
+            with suppress(TypeError):  # an annotation cannot be resolved
+                codecs.append(task._codec())
+    return [one for one in codecs if isinstance(one, Codec)]
 
 
 def _whole_batch(option: str) -> InvalidArgument:

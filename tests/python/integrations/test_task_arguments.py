@@ -1,7 +1,12 @@
-"""An argument or a result arrives as it was sent, or is rejected before it is stored."""
+"""An argument or a result arrives as it was sent, or causes a warning or an error.
 
+The suite turns warnings into errors, so a test that does not expect one covers that filter.
+"""
+
+import asyncio
 import json
 import threading
+import warnings
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,7 +29,7 @@ from pydantic import (
     model_validator,
 )
 
-from pgq_sql import Client, InvalidArgument, ResultNotKept
+from pgq_sql import Client, InvalidArgument, ResultNotKept, ValueChangedWarning
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain, enqueued
 from support.task_values import (
@@ -126,8 +131,11 @@ def test_values_arrive_as_the_annotation_reads_them(client):
 
 def test_the_wire_format_of_unset_fields():
     call = echo(Tasks(Client()), Patch).prepare(Patch(name="Anne"))
-    stored = {"name": "Anne", "active": True, "tags": [], "pgq_unset": ["active", "tags"]}
-    assert call.payload == {"value": stored}
+    stored = {"name": "Anne", "eMail": None, "active": True, "tags": []}
+    assert call.payload == {"value": stored | {"pgq_unset": ["email", "active", "tags"]}}
+    for kind in (StrictPatch, OpenPatch):
+        call = echo(Tasks(Client()), kind).prepare(kind(name="Anne"))
+        assert call.payload == {"value": {"name": "Anne"}}
 
 
 class Renamed(BaseModel):
@@ -159,14 +167,91 @@ class Renamed(BaseModel):
         pytest.param(int, 10**5000, "", id="too many digits"),
     ],
 )
-def test_a_value_that_would_change_is_rejected(annotation, value, reason):
+def test_a_strict_filter_rejects_every_change(annotation, value, reason):
     with pytest.raises(InvalidArgument) as caught:
         echo(Tasks(Client()), annotation).prepare(value)
     assert str(caught.value).startswith(f"task echo: argument value{reason}")
     assert "hunter2" not in str(caught.value)
 
 
-def test_a_result_that_would_change_is_not_stored(client, caplog):
+class Memo(Patch):
+    _seen: bool = False
+
+    def seen(self):
+        self._seen = True
+        return self
+
+
+class StrictMemo(Memo, extra="forbid"):
+    pass
+
+
+def test_a_value_that_keeps_its_dump_is_sent_with_a_warning(client):
+    cases = [
+        (Any, {"hunter2": ("hunter2", 1)}, {"hunter2": ["hunter2", 1]}),
+        (str | Colour, Colour.RED, "red"),
+        (Refund, Refund(dry_run=True).approved(), Refund()),
+        (list[Memo], [Memo(name="hunter2").seen()], [Memo(name="hunter2")]),
+        (StrictMemo, StrictMemo(active=True).seen(), StrictMemo(active=True)),
+        (OrderedDict[str, int], OrderedDict(b=1, a=2), OrderedDict(a=2, b=1)),
+        (float, 2**53 + 1, float(2**53)),
+    ]
+    with pytest.warns(ValueChangedWarning) as caught:
+        received, results = send(client, [case[:2] for case in cases])
+    assert describe(received) == describe(results) == describe([case[2] for case in cases])
+    assert len(caught) == len(cases)
+    for index, warning in enumerate(caught):
+        assert str(warning.message).startswith(f"task echo{index}: argument value: ")
+        assert "hunter2" not in str(warning.message)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Patch, StrictPatch()),
+        (Price, Price(cents=1)),
+        (SecretStr, SecretStr("a")),
+        (Any, {1: 2}),
+        (Any, {1}),
+        (Any, ("\0",)),
+        (float, float("inf")),
+        (UUID, str(UUID(int=1))),
+    ],
+)
+def test_other_changes_are_rejected_without_a_warning(annotation, value, recwarn):
+    with pytest.raises(InvalidArgument):
+        echo(Tasks(Client()), annotation).prepare(value)
+    assert not recwarn
+
+
+def test_a_warning_points_at_the_call(client):
+    task = echo(Tasks(client), Any)
+
+    async def enqueue():
+        await task.async_enqueue((1,))
+
+    calls = [lambda: task.prepare((1,)), lambda: task.using(priority=1).enqueue((1,))]
+    with warnings.catch_warnings(record=True, action="always", category=UserWarning) as caught:
+        for call in calls:
+            call()
+        asyncio.run(enqueue())
+    lines = [*(one.__code__.co_firstlineno for one in calls), enqueue.__code__.co_firstlineno + 1]
+    assert [(one.filename, one.lineno) for one in caught] == [(__file__, line) for line in lines]
+
+
+def test_a_changed_result_is_stored_with_a_warning(client):
+    def refund() -> Refund:
+        return Refund(dry_run=True)
+
+    tasks = Tasks(client)
+    job = tasks.task(queue="q")(refund).enqueue()
+    with pytest.warns(ValueChangedWarning, match="task refund: result: an excluded") as caught:
+        drain(client, tasks, reraise=True)
+    assert (caught[0].filename, caught[0].lineno) == (__file__, refund.__code__.co_firstlineno)
+    assert job.result(0) == Refund()
+
+
+def test_a_strict_filter_acks_without_a_changed_result(client, caplog):
     tasks = Tasks(client)
 
     @tasks.task(queue="q")
@@ -219,6 +304,10 @@ def test_a_custom_codec_is_part_of_the_check(client, database, codec, exact, cha
         assert describe(send(custom, [exact])) == describe(([exact[1]], [exact[1]]))
         with pytest.raises(InvalidArgument, match="argument value: the client's dumps or loads"):
             send(custom, [changed])
+        with warnings.catch_warnings(record=True, action="always") as caught:
+            call = echo(Tasks(custom), changed[0]).prepare(changed[1])
+        assert call.payload == {"value": changed[1]}
+        assert [one.category for one in caught] == [ValueChangedWarning]
 
 
 def test_large_floats_stay_floats_in_plain_jobs(client):

@@ -7,7 +7,7 @@ from functools import cache, partial, wraps
 import pytest
 from pydantic import BaseModel
 
-from pgq_sql import Client
+from pgq_sql import Client, MethodTaskWarning
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
@@ -52,7 +52,7 @@ def test_a_model_with_an_undefined_annotation_fails_before_a_job_is_claimed():
         tasks.worker()
 
 
-def test_a_method_is_rejected():
+def test_a_strict_filter_rejects_a_method():
     tasks = Tasks(Client())
 
     class Mailer:
@@ -68,6 +68,20 @@ def test_a_method_is_rejected():
             tasks.task()(method)
     with pytest.raises(TypeError, match="task unusual is a method"):
         Mailer().unusual.enqueue("one customer")
+
+
+def test_a_method_causes_a_warning():
+    tasks = Tasks(Client())
+    with pytest.warns(MethodTaskWarning, match="task send is a method") as caught:
+
+        class Mailer:
+            @tasks.task()
+            def send(self, to: str): ...
+
+    assert caught[0].filename == __file__
+    assert Mailer.send.prepare(None, "ada").payload == {"self": None, "to": "ada"}
+    with pytest.warns(MethodTaskWarning, match="task send is a method"):
+        assert Mailer().send is Mailer.send
 
 
 def test_other_callables_get_their_arguments(client):
