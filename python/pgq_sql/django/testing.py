@@ -11,12 +11,13 @@ They take the same keywords, and work in the test's transaction if it has one.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Concatenate, ParamSpec, TypeVar
+from collections.abc import Callable, Coroutine
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from asgiref.sync import sync_to_async
 
 from .. import testing
+from .._warnings import remembering_caller
 from ..client import Client
 from ..tasks import Tasks
 from . import async_client, client, tasks
@@ -59,14 +60,24 @@ def _with_tasks(helper: Callable[Concatenate[C, Tasks, P], T], through: C) -> Ca
     return call
 
 
+def _in_test_thread(helper: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+    async def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        __tracebackhide__ = True
+        with remembering_caller():
+            return await sync_to_async(helper)(*args, **kwargs)
+
+    call.__doc__ = helper.__doc__
+    return call
+
+
 enqueued = _with_client(testing.enqueued)
 assert_enqueued = _with_client(testing.assert_enqueued)
 assert_not_enqueued = _with_client(testing.assert_not_enqueued)
 drain = _with_tasks(testing.drain, client)
 drain_on_wait = _with_tasks(testing.drain_on_wait, client)
 
-async_enqueued = sync_to_async(enqueued)
-async_assert_enqueued = sync_to_async(assert_enqueued)
-async_assert_not_enqueued = sync_to_async(assert_not_enqueued)
+async_enqueued = _in_test_thread(enqueued)
+async_assert_enqueued = _in_test_thread(assert_enqueued)
+async_assert_not_enqueued = _in_test_thread(assert_not_enqueued)
 async_drain = _with_tasks(testing.async_drain, async_client)
 async_drain_on_wait = _with_tasks(testing.async_drain_on_wait, async_client)

@@ -13,8 +13,9 @@ from ..client import AsyncClient, Client
 from ..client._internal import database_of, joining
 from ..models import JobState, Unreadable
 from ..words import State
+from ._payloads import matches_as_call, may_hold_model
 from ._transactions import Transaction, find
-from ._uncommitted import invisible_jobs, open_producers, require_all_visible
+from ._uncommitted import invisible_jobs, open_producers, wait_for_commits
 
 if TYPE_CHECKING:
     from ..tasks import Call, Task
@@ -64,7 +65,8 @@ def enqueued(
     """Return the matching jobs in id order: those in `state`, or by default all unfinished ones.
 
     `payload` must equal the whole payload after a round trip through the database. `payload_has`
-    matches part of it, as in `list_jobs`. A filter that is None matches every job.
+    matches part of it, as in `list_jobs`. A filter that is None matches every job. Equal models in
+    the arguments of a task match, whichever of their fields were set.
 
     `task` is a task or its name. `task.prepare(...)` also provides the default for `payload`.
 
@@ -73,16 +75,22 @@ def enqueued(
     """
     client = _in_transaction(client, task, conn)
     name, payload = _task_filter(task, payload)
-    part = payload if payload_has is None else payload_has
-    jobs = [
-        job
-        for job in every_job(client, queue=queue, state=state, payload_has=part)
-        if state is not None or job.state not in FINAL_STATES
-        if name is None or task_name(job.headers) == name
-    ]
+
+    def candidates(part: object) -> Iterator[JobState]:
+        for job in every_job(client, queue=queue, state=state, payload_has=part):
+            is_live = state is not None or job.state not in FINAL_STATES
+            if is_live and name in (None, task_name(job.headers)):
+                yield job
+
+    jobs = list(candidates(payload if payload_has is None else payload_has))
+    whole = None if payload is None else _stored(client, payload)
     if payload is not None:
-        whole = _stored(client, payload)
         jobs = [job for job in jobs if job.payload == whole]
+    part = None if payload_has is None else _stored(client, payload_has)
+    if may_hold_model(whole) or may_hold_model(part):
+        calls = [job for job in candidates(None) if matches_as_call(job, whole, part)]
+        by_id = {job.job_id: job for job in (*jobs, *calls)}
+        jobs = [by_id[job_id] for job_id in sorted(by_id)]
     return jobs
 
 
@@ -99,13 +107,14 @@ def assert_enqueued(
 ) -> list[JobState]:
     """Assert that at least one job matches, or exactly `n`, and return the matching jobs.
 
-    With `n`, raises InvalidState if another transaction has uncommitted enqueues, because the count
-    could be wrong. See `enqueued` for the other arguments.
+    With `n`, issues `UncommittedJobsWarning` if another transaction has uncommitted enqueues that
+    could change the count. See `enqueued` for the other arguments.
     """
     __tracebackhide__ = True
     client = _in_transaction(client, task, conn)
+    queues = ["*" if queue is None else queue]
     if n is not None:
-        require_all_visible(client)
+        wait_for_commits(client, queues)
     jobs = enqueued(client, queue, task=task, payload=payload, payload_has=payload_has, state=state)
     if bool(jobs) if n is None else len(jobs) == n:
         return jobs
@@ -114,7 +123,7 @@ def assert_enqueued(
     wanted += f" for task {name}" if name else ""
     raise AssertionError(
         f"expected {wanted}, found {len(jobs) or 'none'}\n{_describe_jobs(client, jobs)}"
-    ) from (invisible_jobs(producers) if (producers := open_producers(client)) else None)
+    ) from (invisible_jobs(producers) if (producers := open_producers(client, queues)) else None)
 
 
 def assert_not_enqueued(

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
+from .._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client
 from ..models import JobState
@@ -70,4 +71,5 @@ async def _call(
     transaction = await async_find(keywords.pop("conn", None), defaults)
     with nullcontext(client) if isinstance(client, Client) else blocking_client(client) as blocking:
         call = partial(helper, blocking, queue, conn=transaction, **keywords)
-        return await (transaction.run(call) if transaction else asyncio.to_thread(call))
+        with remembering_caller():
+            return await (transaction.run(call) if transaction else asyncio.to_thread(call))

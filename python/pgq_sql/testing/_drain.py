@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
+from .._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, default_wait_hooks, running_on
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
@@ -18,7 +19,7 @@ from ._calls import Calls, RunOnWait
 from ._inline import InlineWorker, Run
 from ._skipping import Skipping, WaitNames
 from ._transactions import Transaction, async_find, find, for_jobs, run_in
-from ._uncommitted import require_all_visible
+from ._uncommitted import wait_for_commits
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -105,7 +106,8 @@ def drain(
 
     With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
     tasks until it ends. The default is their default connection, if that has an open transaction.
-    If no job is ready while another transaction has uncommitted enqueues, InvalidState is raised.
+    A drain that finds no job issues `UncommittedJobsWarning` if another transaction has uncommitted
+    enqueues in its queues.
     """
     skipping = Skipping.of(with_scheduled, time_out)
     with _calls(client, handlers, limit, skipping, reraise, conn) as calls:
@@ -130,8 +132,7 @@ async def async_drain(
     """
     skipping = Skipping.of(with_scheduled, time_out)
     async with _async_calls(client, handlers, limit, skipping, reraise, conn) as calls:
-        found_late = partial(_found_late, calls.worker, limit)
-        while await calls.async_run_next() or await run_in(calls.worker.transaction, found_late):
+        while await calls.async_run_next() or await _async_found_late(calls.worker, limit):
             pass
         return Drained(tuple(calls.worker.runs))
 
@@ -179,7 +180,12 @@ async def async_drain_on_wait(
 
 def _found_late(worker: InlineWorker, limit: int | None) -> bool:
     """Return whether jobs have just been committed, if the drain has found none."""
-    return not worker.runs and limit != 0 and require_all_visible(worker.client)
+    return not worker.runs and limit != 0 and wait_for_commits(worker.client, worker.consumers)
+
+
+async def _async_found_late(worker: InlineWorker, limit: int | None) -> bool:
+    with remembering_caller():
+        return await run_in(worker.transaction, partial(_found_late, worker, limit))
 
 
 @contextmanager

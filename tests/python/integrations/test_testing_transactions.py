@@ -4,6 +4,7 @@ import asyncio
 from contextlib import closing
 from datetime import timedelta
 from types import SimpleNamespace
+from warnings import catch_warnings
 
 import psycopg
 import pytest
@@ -12,7 +13,7 @@ from psycopg.conninfo import conninfo_to_dict
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
-from pgq_sql import AsyncClient, Client, InvalidState
+from pgq_sql import AsyncClient, Client, InvalidState, UncommittedJobsWarning
 from pgq_sql.tasks import Tasks, async_current_job
 from pgq_sql.testing import (
     _uncommitted,
@@ -257,7 +258,7 @@ class TestAnotherTransaction:
         client.enqueue("q", 1, conn=conn, **options)
         for check in (
             lambda: assert_not_enqueued(client),
-            lambda: assert_enqueued(client, n=0),
+            lambda: assert_enqueued(client, "q", n=0),
             lambda: drain(client, {"q": print}),
             lambda: asyncio.run(async_assert_not_enqueued(client)),
         ):
@@ -267,12 +268,62 @@ class TestAnotherTransaction:
             assert_enqueued(client)
         assert "cannot see" in str(failure.value.__cause__)
 
+    def test_checks_answer_and_warn_at_the_call(self, client, conn, database):
+        client.enqueue("q", 1, conn=conn)
+
+        async def check():
+            await async_assert_not_enqueued(client, "q")
+            async with AsyncClient(database) as other:
+                assert (await async_drain(other, {"q": asyncio.sleep})).runs == ()
+
+        with catch_warnings(record=True, action="always", category=UncommittedJobsWarning) as found:
+            assert_not_enqueued(client, "q")
+            assert drain(client, {"*": print}).runs == ()
+            asyncio.run(check())
+        assert [one.filename for one in found] == [__file__] * 4
+        first = check.__code__.co_firstlineno
+        assert [one.lineno for one in found[2:]] == [first + 1, first + 3]
+
+    @pytest.mark.parametrize("committed", [True, False])
+    def test_another_queue_does_not_count(self, client, conn, committed):
+        client.create_queue("audit", conn=None if committed else conn)
+        client.enqueue("audit", 1, conn=conn)
+        assert_not_enqueued(client, "q")
+        assert drain(client, {"q": print}).runs == ()
+        for check in (lambda: assert_not_enqueued(client), lambda: drain(client, {"a*": print})):
+            with pytest.raises(UncommittedJobsWarning):
+                check()
+
+    def test_a_producer_of_many_lanes_counts_for_every_queue(self, client, conn):
+        client.create_queue("audit")
+        for priority in range(16):
+            client.enqueue("audit", 1, priority=priority, conn=conn)
+        client.enqueue("q", 1, conn=conn)
+        with pytest.raises(UncommittedJobsWarning):
+            assert_not_enqueued(client, "q")
+
+    def test_a_role_that_cannot_read_the_queue_ids_is_warned(self, client, conn, server, database):
+        name = conninfo_to_dict(database)["dbname"]
+        role, password = server.create_role()
+        try:
+            with server.admin(name) as admin:
+                admin.execute("select pgq_sql.grant_access(%s, 'observer')", [role])
+            client.enqueue("q", 1, conn=conn)
+            with (
+                Client(server.dsn(name, role, password)) as observer,
+                pytest.raises(UncommittedJobsWarning),
+            ):
+                assert_not_enqueued(observer, "q")
+        finally:
+            conn.rollback()
+            server.drop_role(role, name)
+
     def test_a_parked_job_counts(self, client, conn):
         first = client.enqueue("q", 1, group_key="g")
         for options in ({"depends_on": [first.job_id]}, {"group_key": "g"}):
             client.enqueue("q", 2, conn=conn, **options)
             with pytest.raises(InvalidState, match="cannot see"):
-                assert_not_enqueued(client, payload=2)
+                assert_not_enqueued(client, "q", payload=2)
             conn.rollback()
         client.cancel(first.job_id)
 
