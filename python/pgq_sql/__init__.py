@@ -3,6 +3,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from . import _old_pickles
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._options import UNLIMITED
 from .batches import BatchItem
@@ -18,13 +19,16 @@ from .errors import (
     JobNotFound,
     LeaseLost,
     LimitExceeded,
+    MethodTaskWarning,
     NotAllowed,
     PayloadTooLarge,
     PgqError,
     QueueNotFound,
     ResultNotKept,
     SignalTimeout,
+    UncommittedJobsWarning,
     UnknownOption,
+    ValueChangedWarning,
     VersionMismatch,
     WaitTimeout,
 )
@@ -69,6 +73,8 @@ from .models import (
     WorkerState,
 )
 from .trees import Tree
+
+_old_pickles.register(__name__)
 
 # The worker is imported on first use, so that producers and most commands start faster.
 if TYPE_CHECKING:
@@ -156,6 +162,7 @@ __all__ = [
     "LetterCount",
     "LimitExceeded",
     "Lost",
+    "MethodTaskWarning",
     "NotAllowed",
     "Outcome",
     "PauseGroup",
@@ -183,8 +190,10 @@ __all__ = [
     "Swept",
     "Tree",
     "TreeJob",
+    "UncommittedJobsWarning",
     "UnknownOption",
     "Unreadable",
+    "ValueChangedWarning",
     "VersionMismatch",
     "Wait",
     "WaitReason",
