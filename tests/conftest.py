@@ -16,7 +16,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
-from pgq_sql.worker._dispatch._sweeper import Sweeper
+from pgq_sql.worker._services._sweeper import Sweeper
 from support import pgtap, targets
 from support.cluster import routed_cluster, server_with_plproxy
 from support.fixtures import CHOICE, dbname_of, no_session_left

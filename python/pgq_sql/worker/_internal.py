@@ -13,25 +13,30 @@ from typing import Any
 
 from ..client import AsyncClient, Client
 from ._database._access import DatabaseAccess
+from ._database._exchange import RoundTrip
 from ._database._leases import Leases
 from ._database._listener import PROBE_CHANNEL
-from ._database._new_queues import creation_order, may_not_create, with_create_hint
 from ._database._pauses import send_pauses, snooze_instead
 from ._database._protocols import ClaimProtocol, ClaimRequest, CombinedCall, SeparateCalls
-from ._database._round_trip import RoundTrip
 from ._database._settler import Settler
-from ._handlers import _django
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
 from ._handlers._context import StartContext, adopt, current_work
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
-from ._handlers._django_setup import (
+from ._handlers._execute import call_async_handler, call_handler
+from ._handlers._outcome_log import log_outcome
+from ._handlers._settlements import Settlement, UnknownTask, is_permanent, outcome
+from ._handlers._traceback import is_library
+from ._host import _django
+from ._host._django_setup import (
     SETTINGS_VARIABLE,
     django_is_ready,
     import_application,
     set_up_django,
 )
-from ._handlers._framework_ack import FrameworkAck, result_encoder
-from ._handlers._held_job import (
+from ._host._exit import event_loop
+from ._host._signals import handle_signals
+from ._job._framework_ack import FrameworkAck, result_encoder
+from ._job._held_job import (
     ACK_COMMITTED,
     RELEASED,
     BegunWait,
@@ -40,12 +45,8 @@ from ._handlers._held_job import (
     ids_and_tokens,
     is_wait,
 )
-from ._handlers._invoke import call_async_handler, call_handler
-from ._handlers._jobs import batch_of, job_factory
-from ._handlers._outcome_log import log_outcome
-from ._handlers._progress import sending_text
-from ._handlers._settlements import Settlement, UnknownTask, is_permanent, outcome
-from ._handlers._traceback import is_library
+from ._job._jobs import batch_of, job_factory
+from ._job._progress import sending_text
 from ._options import Options, TaskDeclarations
 from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread
@@ -53,13 +54,12 @@ from ._runners._loops import TaskExit, containing_exits, run_resuming, run_until
 from ._runners._waits import current_call
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import Encoded, decoded, passing_json_through
-from ._runtime._exit import event_loop
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._outage import Outage
-from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import Watchdog
+from ._services._new_queues import creation_order, may_not_create, with_create_hint
 from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
 
 

@@ -22,10 +22,12 @@ from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
 from ._database._access import DatabaseAccess
-from ._database._shard import find_placement
 from ._dispatch._dispatcher import Dispatcher
 from ._handlers._consumers import AsyncHandlers, Handlers, consumers, is_coroutine_function
-from ._handlers._jobs import job_factory
+from ._host._exit import detach_executor, limit_exit
+from ._host._orphans import collect_orphans
+from ._host._signals import handle_signals
+from ._job._jobs import job_factory
 from ._options import Options, Schedule
 from ._process._application import Application, HasApplication
 from ._process._runner import ProcessRunner
@@ -35,13 +37,11 @@ from ._runners._loops import containing_exits, report_exit
 from ._runners._threads import ThreadRunner
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import passing_json_through
-from ._runtime._exit import detach_executor, limit_exit
 from ._runtime._failures import exit_as_error, log_error
 from ._runtime._log import log
-from ._runtime._orphans import collect_orphans
-from ._runtime._signals import handle_signals
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
+from ._services._shard import find_placement
 from ._status import Health, Report
 
 C = TypeVar("C", Client, AsyncClient)

@@ -12,7 +12,7 @@ from django.db import connection, transaction
 from pgq_sql import AsyncClient, AsyncWorker, Worker
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_drain, drain
-from pgq_sql.worker._handlers import _django
+from pgq_sql.worker._host import _django
 from support.drivers import django_on
 from support.proxied_worker import Work, both, running_worker
 from support.resources import WAIT_TIMEOUT

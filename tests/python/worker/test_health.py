@@ -11,8 +11,8 @@ import pytest
 from django.db.utils import ConnectionHandler
 
 from pgq_sql import Consumer, Health, Report, Worker
-from pgq_sql.worker._database._round_trip import RoundTrip
-from pgq_sql.worker._handlers import _django
+from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._host import _django
 from support.consumers import run_async
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until

@@ -15,8 +15,8 @@ from psycopg_pool import AsyncConnectionPool
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, InvalidState, Worker
 from pgq_sql.worker._database._leases import Leases
 from pgq_sql.worker._database._listener import Listener
-from pgq_sql.worker._dispatch._reporter import Reporter
 from pgq_sql.worker._runners import _coroutines
+from pgq_sql.worker._services._reporter import Reporter
 from support.cli import pgq
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, messages, running

@@ -17,7 +17,7 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.testing import drain
-from pgq_sql.worker._database._round_trip import RoundTrip
+from pgq_sql.worker._database._exchange import RoundTrip
 from pgq_sql.worker._dispatch._prefetch import Prefetch
 from support.proxied_worker import Work, running_worker
 from support.servers import wait_until

@@ -7,7 +7,7 @@ from datetime import timedelta
 import psycopg
 
 from pgq_sql import Client, Report, Worker
-from pgq_sql.worker._database._round_trip import RoundTrip
+from pgq_sql.worker._database._exchange import RoundTrip
 from support.servers import wait_until
 from support.workers import (
     SECOND,

@@ -21,7 +21,7 @@ from pgq_sql import (
     RunningJob,
     Worker,
 )
-from pgq_sql.worker._handlers._held_job import NO_ACK
+from pgq_sql.worker._job._held_job import NO_ACK
 from support.consumers import EFFECTS, run_async
 from support.sql import scalar
 from support.workers import WAIT_TIMEOUT, messages

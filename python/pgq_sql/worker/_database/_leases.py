@@ -12,7 +12,7 @@ from typing import Protocol
 
 from ...client._internal import read_committed
 from ...models import Extension
-from .._handlers._held_job import NO_ACK, NO_RELEASE, RELEASED, HeldJob, ids_and_tokens
+from .._job._held_job import NO_ACK, NO_RELEASE, RELEASED, HeldJob, ids_and_tokens
 from .._runtime._call_timeout import NoResponse
 from .._runtime._failures import new_thread
 from .._runtime._log import log

@@ -13,8 +13,8 @@ from typing import NamedTuple
 import psycopg
 
 from ...client._internal import read_committed
-from .._handlers._held_job import NO_ACK, HeldJob, ids_and_tokens
-from .._handlers._progress import sending_text
+from .._job._held_job import NO_ACK, HeldJob, ids_and_tokens
+from .._job._progress import sending_text
 from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._outage import one_line

@@ -15,8 +15,8 @@ import psycopg
 from ..._db._conninfo import Connection
 from ...client._internal import Row
 from .._handlers._consumers import AnyConsumer
-from .._handlers._held_job import HeldJob
 from .._handlers._settlements import ACKED_WITHOUT_RESULT, Settlement
+from .._job._held_job import HeldJob
 from .._runtime._log import log_job
 from ._access import DatabaseAccess
 

@@ -16,11 +16,11 @@ from .._options import Options
 from .._runtime._call_timeout import NoResponse
 from .._runtime._log import log_job
 from .._runtime._outage import UNREACHABLE, one_line
+from .._services._new_queues import with_create_hint
 from ._access import DatabaseAccess
+from ._exchange import RoundTrip
 from ._leases import Leases
-from ._new_queues import with_create_hint
 from ._protocols import ClaimRequest
-from ._round_trip import RoundTrip
 
 MAX_REJECTIONS = 3
 """The number of times a settlement may fail before its lease is left to expire."""

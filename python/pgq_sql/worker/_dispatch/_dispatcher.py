@@ -10,18 +10,17 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from ..._db._conninfo import Connection
 from ...errors import QueueNotFound
 from .._database._access import DatabaseAccess
+from .._database._exchange import RoundTrip
 from .._database._leases import Leases
 from .._database._listener import Listener
-from .._database._new_queues import CREATE_HINT
 from .._database._protocols import ClaimRequest
 from .._database._retry import DbRetry
-from .._database._round_trip import RoundTrip
 from .._database._settler import Settler
 from .._handlers._consumers import AnyConsumer, BatchConsumer
-from .._handlers._held_job import HeldJob
-from .._handlers._jobs import batch_of
 from .._handlers._outcome_log import log_outcome
 from .._handlers._settlements import Settlement, outcome
+from .._job._held_job import HeldJob
+from .._job._jobs import batch_of
 from .._options import Options
 from .._runners._call import (
     ABANDONED,
@@ -34,11 +33,12 @@ from .._runners._call import (
 from .._runtime._log import log
 from .._runtime._outage import one_line
 from .._runtime._watchdog import Bell
+from .._services._new_queues import CREATE_HINT
+from .._services._reporter import Reporter
+from .._services._sweeper import Sweeper
 from .._status import Health
 from ._handler_calls import HandlerCalls
 from ._polling import Queues
-from ._reporter import Reporter
-from ._sweeper import Sweeper
 
 CLOSE_TIMEOUT = 5.0
 """Seconds to wait for each component's threads during a graceful shutdown."""

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
-from .._handlers._held_job import HeldJob
-from .._handlers._jobs import batch_of
 from .._handlers._settlements import Settlement, from_exception, from_timeout, released
+from .._job._held_job import HeldJob
+from .._job._jobs import batch_of
 from .._options import Options
 from .._runners._call import (
     ABANDONED,

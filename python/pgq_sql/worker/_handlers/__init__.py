@@ -1,1 +1,1 @@
-"""What handlers receive, how they are called, and what their results mean."""
+"""Calls a handler, and converts its result or exception into settlements."""

@@ -11,8 +11,8 @@ from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ...errors import InvalidArgument
-from ._held_job import HeldJob
-from ._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
+from .._job._held_job import HeldJob
+from .._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 
 Handler: TypeAlias = Callable[[RunningJob], object]
 BatchHandler: TypeAlias = Callable[[Batch], object]

@@ -6,8 +6,8 @@ import logging
 from collections.abc import Iterable
 from contextlib import suppress
 
+from .._job._held_job import ACK_SENT, RELEASED
 from .._runtime._log import log_job
-from ._held_job import ACK_SENT, RELEASED
 from ._settlements import NOT_COMMITTED, Settlement
 from ._traceback import from_handler
 

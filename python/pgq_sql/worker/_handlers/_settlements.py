@@ -12,9 +12,7 @@ from typing import Literal, TypeAlias
 from ..._db._json import dumps
 from ..._db._statements import JsonText
 from ...models import Unreadable
-from ._consumers import AnyConsumer, BatchConsumer
-from ._error_text import Description, describe, describe_reason, type_name
-from ._held_job import (
+from .._job._held_job import (
     ACK_COMMITTED,
     MAX_DELAY,
     NO_ACK,
@@ -24,6 +22,8 @@ from ._held_job import (
     checked_delay,
     is_wait,
 )
+from ._consumers import AnyConsumer, BatchConsumer
+from ._error_text import Description, describe, describe_reason, type_name
 
 Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 Pause: TypeAlias = timedelta | datetime

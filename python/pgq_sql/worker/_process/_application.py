@@ -17,7 +17,7 @@ from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
 from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
-from .._handlers._django_setup import django_is_ready, import_application, set_up_django
+from .._host._django_setup import django_is_ready, import_application, set_up_django
 from ._pickling import Loader, copy_with_closures, plain_copy
 
 HINT = (

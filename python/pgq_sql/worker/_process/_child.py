@@ -31,23 +31,23 @@ from typing import Any
 from ...client import AsyncClient, Client
 from ...client._internal import database_of, for_handlers
 from ...models import Unreadable
-from .._handlers import _django
 from .._handlers._consumers import Consumers
 from .._handlers._context import adopt
 from .._handlers._error_text import error_text
-from .._handlers._held_job import HeldJob, Lost, TransactionState
-from .._handlers._invoke import call_handler
-from .._handlers._jobs import batch_of, job_factory
+from .._handlers._execute import call_handler
 from .._handlers._outcome_log import log_failures
 from .._handlers._settlements import Settlement, from_unreadable
+from .._host import _django
+from .._host._exit import event_loop, limit_exit
+from .._host._signals import STOP_SIGNALS, handle_signals
+from .._job._held_job import HeldJob, Lost, TransactionState
+from .._job._jobs import batch_of, job_factory
 from .._runners._loops import run_resuming
 from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._encoded import Encoded
-from .._runtime._exit import event_loop, limit_exit
 from .._runtime._failures import ended_by, log_failure, new_thread
 from .._runtime._log import log_job
-from .._runtime._signals import STOP_SIGNALS, handle_signals
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
 from ._application import Application

@@ -14,8 +14,9 @@ from multiprocessing import spawn
 from typing import Self
 
 from ...errors import InvalidArgument, InvalidState
-from .._handlers._held_job import NO_ACK
 from .._handlers._settlements import Settlement, from_exception, released
+from .._host._signals import STOP_SIGNALS
+from .._job._held_job import NO_ACK
 from .._options import Options
 from .._runners._call import (
     UNSETTLED,
@@ -24,7 +25,6 @@ from .._runners._call import (
 )
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from .._runtime._signals import STOP_SIGNALS
 from ._application import HINT, Application
 from ._group import ProcessGroup
 from ._logs import log_settings

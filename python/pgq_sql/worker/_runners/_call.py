@@ -9,8 +9,8 @@ from enum import Enum, auto
 from typing import Any, Protocol
 
 from .._handlers._consumers import AnyConsumer
-from .._handlers._held_job import HeldJob
 from .._handlers._settlements import Settlement
+from .._job._held_job import HeldJob
 from .._runtime._watchdog import Watchdog
 
 

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Self
 
 from ...errors import InvalidState
-from .._handlers._invoke import call_async_handler
+from .._handlers._execute import call_async_handler
 from .._runtime._failures import ended_by, log_error
 from ._call import HandlerCall, RunnerEvents
 from ._waits import current_call, reporting_waits

@@ -8,8 +8,8 @@ import threading
 import time
 from functools import partial
 
-from .._handlers import _django
-from .._handlers._invoke import call_handler
+from .._handlers._execute import call_handler
+from .._host import _django
 from .._runtime._failures import new_thread
 from ._call import ABANDONED, HandlerCall, RunnerEvents
 from ._waits import current_call, reporting_waits

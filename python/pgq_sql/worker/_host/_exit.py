@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor, thread
 from contextlib import contextmanager, suppress
 
-from ._log import log
+from .._runtime._log import log
 
 MIN_WAIT = 1.0
 """Seconds that threads and cancelled tasks get even after the deadline. Idle ones need this."""

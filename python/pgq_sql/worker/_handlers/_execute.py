@@ -9,10 +9,10 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
 
-from . import _django
+from .._host import _django
+from .._job._held_job import HeldJob
 from ._consumers import AnyConsumer, BatchConsumer
 from ._context import current_work
-from ._held_job import HeldJob
 from ._outcome_log import log_failures
 from ._settlements import Settlement, from_exception, from_result, released
 

@@ -18,16 +18,16 @@ from ..._db._router_guard import IS_ROUTER
 from ...client._internal import Row, read_committed
 from ...errors import InvalidState, VersionMismatch, translated
 from .._handlers._consumers import is_pattern
-from .._handlers._held_job import ACK_COMMITTED, RELEASED, HeldJob, ids_and_tokens
 from .._handlers._settlements import Settlement
+from .._job._held_job import ACK_COMMITTED, RELEASED, HeldJob, ids_and_tokens
 from .._options import Options
 from .._runtime._log import log_job
+from .._services._new_queues import create_queues
+from .._services._schedules import declare_schedules
 from ._access import DatabaseAccess
-from ._new_queues import create_queues
 from ._pauses import send_pauses, snooze_instead
 from ._progress import ProgressWriter
 from ._protocols import ClaimProtocol, ClaimRequest, SeparateCalls, choose_protocol
-from ._schedules import declare_schedules
 
 DUE_IN = """\
 select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}

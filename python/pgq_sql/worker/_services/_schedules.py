@@ -10,9 +10,9 @@ from typing import Any
 
 from ..._db._conninfo import Connection
 from ...models import DeclaredSchedule
+from .._database._access import DatabaseAccess
 from .._options import Options, Schedule
 from .._runtime._log import log
-from ._access import DatabaseAccess
 
 _MESSAGES = {
     "created": (logging.INFO, "created or updated"),

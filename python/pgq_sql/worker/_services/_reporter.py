@@ -15,11 +15,11 @@ from functools import partial
 from ..._db._conninfo import Connection
 from ..._schema._versions import PACKAGE
 from .._database._access import DatabaseAccess
+from .._dispatch._handler_calls import HandlerCalls
 from .._runners._call import STUCK
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
-from ._handler_calls import HandlerCalls
 
 MIN_EVERY = timedelta(seconds=1)
 """The shortest interval that `report_worker` accepts."""

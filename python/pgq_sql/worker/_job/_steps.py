@@ -20,7 +20,7 @@ from ...errors import (
     PgqError,
     SignalTimeout,
 )
-from ._context import current_work
+from .._handlers._context import current_work
 from ._held_job import (
     NO_ACK,
     NO_RELEASE,

@@ -1,0 +1,1 @@
+"""What handlers receive and raise: jobs, transactions, steps, progress and outcomes."""

@@ -1,0 +1,1 @@
+"""The work of a worker besides jobs: start-up, reports and sweeps."""
